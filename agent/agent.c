@@ -22,6 +22,11 @@
 #include "agent/boot/boot.h"
 #include "agent/core/state.h"
 #include "agent/core/step.h"
+#include "agent/feature-table.h"
+#include "agent/health/health.h"
+#include "agent/moves/moves.h"
+#include "agent/order/order.h"
+#include "agent/queries.h"
 #include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -334,6 +339,7 @@ static void on_host_closed(void *userdata) {
 /* The last report was written, or has timed out. */
 static void on_flushed(Agent *agent) {
         agent_exclusive_close(agent);
+        agent_followers_close(agent);
         agent_saved_data_close(agent);
         agent_restore_time_close(agent);
         loop_defer_cancel(&agent->leaving);

@@ -38,9 +38,6 @@ typedef enum AgentSuccession {
 /* Tell the agent whether the store was restored on another machine. */
 void agent_set_succession(Agent *agent, AgentSuccession succession);
 
-/* Why no Exclusive unit may come to this machine now, or NULL. Borrowed until the loop runs. */
-const char *agent_why_no_exclusive(const Agent *agent);
-
 /* Stop watching for machines that have yet to follow a restore, as when the agent closes. */
 void agent_followers_close(Agent *agent);
 

@@ -451,6 +451,7 @@ static unsigned boot_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature boot_feature = {
+        .phase = AGENT_PHASE_GATE,
         .unit_bytes = sizeof(uint8_t),
         .agent_bytes = sizeof(Boot *),
         .on_assignment = boot_on_assignment,

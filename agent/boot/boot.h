@@ -4,7 +4,10 @@
 /* The schedule on disk, and the boot from it: what the rest of the agent calls. Without
  * AgentOptions.disk, all of these do nothing. */
 
-#include "agent/core/unit.h"
+#include "agent/core/feature.h"
+
+/* The feature of this folder; agent/feature-table.c says what it does. */
+extern const AgentFeature boot_feature;
 
 /* Make the feature's state. `assign` gives a unit an assignment, as the store would. Returns 0 or
  * -ENOMEM. */

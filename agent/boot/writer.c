@@ -2,8 +2,8 @@
 
 #include "agent/boot/writer.h"
 
+#include "agent/core/feature.h"
 #include "agent/core/step.h"
-#include "agent/restore/restore.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 
@@ -129,8 +129,8 @@ static int append_unit(const AgentUnit *unit, bool with_started, Buf *out) {
         if (unit->assignment_state != AGENT_ASSIGNMENT_KNOWN)
                 return keeps_former(unit) ? append_text(out, "schedule/", unit->name, "") : 0;
 
-        /* A boot without the store cannot compare it again. */
-        assignment.is_unconfirmed |= agent_has_outdated_assignment(unit);
+        FOREACH_FEATURE (feature, unit->agent, save)
+                (*feature)->save(unit, &assignment);
         r = schedule_record_encode(&assignment, &json);
         r = r ?: copy_append(out, "schedule/", unit->name, (uint64_t)revision, json, strlen(json));
         if (r == 0 && with_started && has_started(unit))

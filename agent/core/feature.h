@@ -12,6 +12,7 @@
  *              adopt, update, describe, agent_plan(), planned, filter
  *   step       begin, ended, request_done                       step.c
  *   report     report, endpoint, uses                           state.c
+ *   disk       save                                             boot/writer.c
  *   end        close, free                                      agent.c, unit.c
  *
  * A feature calls the core through unit.h and step.h. Its state is private: it declares the size, and
@@ -40,9 +41,20 @@ enum {
         AGENT_USES_NO_STATE = 1 << 2, /* no state record of the unit may be in the store */
 };
 
-/* Every member is optional. Hooks are called for all units, whether the feature concerns them or
- * not. */
+/* Where a feature stands in the table, which is sorted by this. */
+typedef enum AgentPhase : uint8_t {
+        AGENT_PHASE_GATE = 1, /* says whether units may be decided on, or run, here at all */
+        AGENT_PHASE_DEFER,    /* makes a step wait, so nothing is stopped or locked for it yet */
+        AGENT_PHASE_REPLACE,  /* takes another step in its place */
+        AGENT_PHASE_RECHECK,  /* defers any step, also one that the last phase has chosen */
+        AGENT_PHASE_OBSERVE,  /* only wakes or watches other units: it has no filter */
+        AGENT_PHASE_FINISH, /* acts on the step that is certain, or adds one that nothing defers */
+} AgentPhase;
+
+/* Every member but `phase` is optional. Hooks are called for all units, whether the feature concerns
+ * them or not. */
 struct AgentFeature {
+        AgentPhase phase;
         uint16_t unit_bytes;  /* size of agent_unit_state() */
         uint16_t agent_bytes; /* size of agent_state() */
         /* With DEFINE_UNIT_OBJECT(): the AGENT_USES_* flags that apply while a unit has the object. */
@@ -52,6 +64,9 @@ struct AgentFeature {
         void (*on_assignment)(AgentUnit *unit, const ScheduleRecord *former);
         /* The host reports a change of the unit, perhaps during a step. */
         void (*on_host_unit)(AgentUnit *unit, const HostUnit *host_unit);
+
+        /* Why no Exclusive unit may come to this machine now, or NULL. Borrowed until the loop runs. */
+        const char *(*why_no_exclusive)(const Agent *agent);
 
         /* Before each round of decisions, even while agent_can_decide() is false. */
         void (*turn)(Agent *agent);
@@ -80,6 +95,8 @@ struct AgentFeature {
         void (*report)(const AgentUnit *unit, StateRecord *state);
         /* Return true and fill in the endpoint to announce it. Call agent_mark_state() on a change. */
         bool (*endpoint)(const AgentUnit *unit, AgentEndpoint *ret_endpoint);
+        /* Amend the copy of the unit's assignment that is kept on disk. */
+        void (*save)(const AgentUnit *unit, ScheduleRecord *assignment);
         /* Returns AGENT_USES_* flags. */
         unsigned (*uses)(const AgentUnit *unit);
 

@@ -549,7 +549,7 @@ static uint64_t states_rest_until_us(const Agent *agent) {
 
 /* The earliest time of the next report. The pause is skipped if a unit lost its assignment before its
  * first report: its next machine would take the missing state to mean that it has stopped
- * (moves/wait.h). */
+ * (copies/wait.h). */
 static uint64_t states_due_us(Agent *agent) {
         const uint64_t rest_until_us = states_rest_until_us(agent);
 

@@ -9,6 +9,7 @@
 #include "lib/base/collections/pool.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/unit/active-state.h"
 #include "lib/unit/needs.h"
 
 constexpr uint64_t STEP_BACKOFF_MIN_US = 100 * US_PER_MS;
@@ -199,6 +200,10 @@ const char *agent_unit_active(const AgentUnit *unit) {
 
 bool agent_unit_is_up(const AgentUnit *unit) {
         return agent_progress(agent_unit_active(unit)) > 0;
+}
+
+bool agent_is_provisional(const AgentUnit *unit) {
+        return unit->owes_period && active_state_is_up(agent_unit_active(unit));
 }
 
 bool agent_unit_is_trigger(const AgentUnit *unit) {

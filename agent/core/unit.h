@@ -143,6 +143,8 @@ struct AgentUnit {
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool is_replaced : 1; /* it was let go for a copy elsewhere that does not wait for its stop */
         bool may_start : 1;   /* we gave up waiting for a start that may still happen */
+        bool owes_period : 1; /* it has yet to be up for ScheduleRecord.healthy_ms */
+        bool is_gathered : 1; /* its start is in the batch that is being gathered or sent */
         bool is_due : 1;      /* it is down, and is to start although its request is done */
         bool skips_jobs : 1;  /* its next start repeats no job, whatever its request says */
         bool may_run_old : 1; /* a socket may have started it just before its file changed */
@@ -307,6 +309,9 @@ const char *agent_unit_active(const AgentUnit *unit);
 
 /* Is it starting or up (agent_progress())? */
 bool agent_unit_is_up(const AgentUnit *unit);
+
+/* Is the unit up, with its healthy period still to be completed? */
+bool agent_is_provisional(const AgentUnit *unit);
 
 /* Is it a socket, path or timer? */
 bool agent_unit_is_trigger(const AgentUnit *unit);

@@ -4,7 +4,7 @@
  * check. It does so only if the check is slow to pass, so most checks cost no write. No start waits
  * for a container's own check, so that wait is reported for as long as it lasts. */
 
-#include "agent/feature-table.h"
+#include "agent/health/health.h"
 #include "lib/base/text.h"
 #include "lib/unit/active-state.h"
 
@@ -78,6 +78,7 @@ static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature check_wait_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .on_host_unit = check_wait_on_host_unit,
         .report = check_wait_report,
         .close = check_wait_free,

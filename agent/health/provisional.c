@@ -13,7 +13,8 @@
  * assignment is read when the period begins: one that is rewritten meanwhile changes nothing.
  */
 
-#include "agent/feature-table.h"
+#include "agent/health/health.h"
+#include "agent/units/units.h"
 #include "lib/unit/active-state.h"
 
 /* Between polls for the answer; doubles each time. */
@@ -27,37 +28,25 @@ typedef struct AgentPeriod {
         bool has_passed;  /* only the other units of its trial group are still awaited */
 } AgentPeriod;
 
-typedef struct UnitPeriod {
-        AgentPeriod *period; /* owned: the healthy period, while it runs; or NULL */
-        bool owes_period;    /* the unit has yet to be up for ScheduleRecord.healthy_ms */
-} UnitPeriod;
-
-DEFINE_UNIT_STATE(state_of, UnitPeriod, provisional_feature)
+/* Owned: the healthy period, while it runs; or NULL. */
+DEFINE_UNIT_STATE(period_of, AgentPeriod *, provisional_feature)
 
 static bool is_up(const AgentUnit *unit) {
         return active_state_is_up(agent_unit_active(unit));
 }
 
-bool agent_owes_period(const AgentUnit *unit) {
-        return state_of(unit)->owes_period;
-}
-
-bool agent_is_provisional(const AgentUnit *unit) {
-        return state_of(unit)->owes_period && is_up(unit);
-}
-
 /* Stops timing the healthy period. `owes_period` stays set, so it can begin again. */
 static void period_free(AgentUnit *unit) {
-        if (!state_of(unit)->period)
+        if (!*period_of(unit))
                 return;
-        timer_clear(&state_of(unit)->period->timer);
-        free(TAKE(state_of(unit)->period));
+        timer_clear(&(*period_of(unit))->timer);
+        free(TAKE(*period_of(unit)));
 }
 
 /* Ends the healthy period. A client waits for this report, so it skips the unit's rate limit. */
 static void unit_confirm(AgentUnit *unit) {
         period_free(unit);
-        state_of(unit)->owes_period = false;
+        unit->owes_period = false;
         unit->pace.due_us = 0;
         agent_mark(unit);
 }
@@ -76,11 +65,10 @@ static bool are_tried_together(const AgentUnit *unit, const AgentUnit *other) {
 }
 
 static bool has_passed(const AgentUnit *unit) {
-        const UnitPeriod *state = state_of(unit);
+        const AgentPeriod *period = *period_of(unit);
 
         return unit->done_generation >= unit->assignment.generation && is_up(unit) &&
-               !awaits_check(unit) &&
-               (!state->owes_period || (state->period && state->period->has_passed));
+               !awaits_check(unit) && (!unit->owes_period || (period && period->has_passed));
 }
 
 static bool has_failed(const AgentUnit *unit) {
@@ -143,12 +131,12 @@ static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *for
         if (former->generation != unit->assignment.generation)
                 unit->pace.due_us = 0;
         unit->is_unsteady = host_unit && host_unit->n_auto_restarts != unit->n_auto_restarts &&
-                            (unit->why || state_of(unit)->owes_period);
+                            (unit->why || unit->owes_period);
 }
 
 /* If the unit goes down, its healthy period starts over. */
 static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *) {
-        if (state_of(unit)->period && !is_up(unit))
+        if (*period_of(unit) && !is_up(unit))
                 period_free(unit);
 }
 
@@ -156,11 +144,11 @@ static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *) {
 static bool period_start(AgentUnit *unit) {
         AgentPeriod *period;
 
-        if (state_of(unit)->period || !agent_is_provisional(unit) ||
+        if (*period_of(unit) || !agent_is_provisional(unit) ||
             agent_host_unit(unit)->check == HOST_CHECK_PENDING || agent_awaits_ports(unit))
                 return true;
 
-        period = state_of(unit)->period = malloc(sizeof(*period));
+        period = *period_of(unit) = malloc(sizeof(*period));
         if (!period)
                 return false;
         *period = (AgentPeriod){ .unit = unit, .timer.fn = on_timer };
@@ -180,21 +168,20 @@ static void provisional_request_done(AgentUnit *unit) {
         period_free(unit);
         /* A unit that is only loaded, and is down, owes no period: a later start is not part of this
          * request. */
-        state_of(unit)->owes_period = unit->assignment.healthy_ms > 0 &&
-                                      (unit->assignment.desired == JOB_STATE_LAUNCHED ||
-                                       is_up(unit));
+        unit->owes_period = unit->assignment.healthy_ms > 0 &&
+                            (unit->assignment.desired == JOB_STATE_LAUNCHED || is_up(unit));
         if (!unit->agent->is_closing && !period_start(unit))
                 timer_set_in(unit->agent->loop, &unit->retry, PING_WAIT_MAX_US);
 }
 
 static bool provisional_ended(AgentUnit *unit, AgentStep step, AgentOutcome) {
         if (step == AGENT_STEP_FORGET)
-                state_of(unit)->owes_period = false;
+                unit->owes_period = false;
         return false;
 }
 
 static void provisional_report(const AgentUnit *unit, StateRecord *state) {
-        const AgentPeriod *period = state_of(unit)->period;
+        const AgentPeriod *period = *period_of(unit);
         const AgentUnit *awaited = period && period->has_passed ? find_awaited(unit) : NULL;
 
         state->is_provisional = agent_is_provisional(unit);
@@ -207,11 +194,12 @@ static void provisional_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state) {
-        state_of(unit)->owes_period = state->is_provisional;
+        unit->owes_period = state->is_provisional;
 }
 
 const AgentFeature provisional_feature = {
-        .unit_bytes = sizeof(UnitPeriod),
+        .phase = AGENT_PHASE_FINISH,
+        .unit_bytes = sizeof(AgentPeriod *),
         .on_assignment = provisional_on_assignment,
         .on_host_unit = provisional_on_host_unit,
         .update = provisional_update,

@@ -12,7 +12,7 @@
  */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
+#include "agent/health/health.h"
 #include "lib/host/host.h"
 
 /* host_health() is as of the last check. If the pending ping is younger than this, systemd has answered
@@ -93,6 +93,7 @@ static void silence_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature silence_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(Proof),
         .agent_bytes = sizeof(Silence),
         .on_assignment = silence_on_assignment,

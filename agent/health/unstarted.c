@@ -3,6 +3,7 @@
 /* The agent: units that an unhealthy machine has not started, or cannot unload. */
 
 #include "agent/core/step.h"
+#include "agent/health/health.h"
 #include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/host/host.h"
@@ -71,6 +72,7 @@ static unsigned unstarted_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature unstarted_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .on_assignment = unstarted_on_assignment,
         .filter = unstarted_filter,
         .uses = unstarted_uses,

@@ -10,8 +10,8 @@
 
 #include <stdio.h>
 
-#include "agent/feature-table.h"
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
+#include "agent/moves/moves.h"
 #include "lib/base/log.h"
 
 typedef struct After {
@@ -130,6 +130,7 @@ static void predecessor_request_done(AgentUnit *unit) {
 }
 
 const AgentFeature predecessor_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .request_done = predecessor_request_done,
         .describe = predecessor_describe,
         .filter = predecessor_filter,

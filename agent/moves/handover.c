@@ -45,6 +45,7 @@
 #include <sys/param.h>
 
 #include "agent/moves/keeper.h"
+#include "agent/moves/moves.h"
 #include "agent/moves/orphan.h"
 #include "agent/moves/triggers.h"
 #include "agent/queries.h"
@@ -748,7 +749,8 @@ static void handover_turn(Agent *agent) {
                 }
 }
 
-const AgentFeature handover_feature = { .agent_bytes = sizeof(int64_t),
+const AgentFeature handover_feature = { .phase = AGENT_PHASE_DEFER,
+                                        .agent_bytes = sizeof(int64_t),
                                         .on_assignment = handover_on_assignment,
                                         .turn = handover_turn,
                                         .update = handover_update,

@@ -2,6 +2,7 @@
 
 #include "agent/moves/keeper.h"
 
+#include "agent/moves/moves.h"
 #include "agent/units/units.h"
 
 /* A unit that is to be decided on again when `awaited` may no longer keep it. */
@@ -196,6 +197,7 @@ static void keeper_planned(AgentUnit *unit, AgentStep step) {
 }
 
 const AgentFeature keeper_feature = {
+        .phase = AGENT_PHASE_OBSERVE,
         .agent_bytes = sizeof(List),
         .planned = keeper_planned,
         .free = end_waits,

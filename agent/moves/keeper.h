@@ -7,7 +7,7 @@
  *
  * Each keeper_await_*() returns the keeper or NULL, and has the unit marked when that may change. */
 
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 
 /* For a relieved unit: the keeper would be stopped with it. Or the two are related by dependencies,
  * order or MachineOf=, directly or not. */

@@ -20,6 +20,7 @@
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
+#include "agent/moves/moves.h"
 #include "agent/moves/triggers.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"

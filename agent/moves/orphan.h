@@ -7,7 +7,7 @@
  * the unit off this machine, the unit's record and its content are read, too. While they are damaged,
  * no machine can be assigned the unit, and it keeps running. */
 
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 
 enum { ORPHAN_KEYS_MAX = 2 }; /* the keys that are followed for one copy */
 /* Time for a leader, even a new one, to write one. */

@@ -5,7 +5,7 @@
  * cannot order stops that are requested one after the other. So a unit keeps running until the units
  * that start after it are down. */
 
-#include "agent/feature-table.h"
+#include "agent/moves/moves.h"
 #include "agent/moves/triggers.h"
 #include "lib/base/text.h"
 
@@ -113,6 +113,7 @@ static void stop_order_planned(AgentUnit *unit, AgentStep step) {
 }
 
 const AgentFeature stop_order_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .agent_bytes = sizeof(List),
         .planned = stop_order_planned,
         .free = leaving_free,

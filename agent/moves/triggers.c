@@ -3,6 +3,7 @@
 #include "agent/moves/triggers.h"
 
 #include "agent/moves/keeper.h"
+#include "agent/moves/moves.h"
 #include "agent/units/units.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -142,6 +143,7 @@ static void triggers_free(AgentUnit *unit) {
 }
 
 const AgentFeature triggers_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(uint32_t),
         .on_assignment = triggers_on_assignment,

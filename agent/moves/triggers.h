@@ -4,7 +4,7 @@
 /* A service leaves this machine only when nothing here can start it any more: neither its socket or
  * path, nor the end of a oneshot. */
 
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 
 /* For a service that does not run: return the unit that may still start it here, or NULL. That unit
  * becomes its keeper (keeper.h). */

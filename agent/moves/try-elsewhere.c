@@ -12,7 +12,7 @@
  * compares the revision that was read, and the record is read again whatever the outcome. A record that
  * is unreadable, or belongs to another request, is overwritten. */
 
-#include "agent/feature-table.h"
+#include "agent/moves/moves.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
@@ -233,6 +233,7 @@ static void tries_close(AgentUnit *unit) {
 }
 
 const AgentFeature tries_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .object_uses = AGENT_USES_OBJECT,
         .update = tries_update,
         .close = tries_close,

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "agent/core/step.h"
+#include "agent/order/order.h"
 #include "agent/units/units.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
@@ -96,7 +97,7 @@ static bool waits_for(const AgentUnit *unit, const AgentUnit *other) {
 /* A socket in the batch is not deferred again while its service is down (agent/units/socket.c). */
 static bool is_late_socket(const AgentUnit *unit) {
         return agent_unit_has_type(unit, ".socket") && is_yet_to_start(unit, NULL) &&
-               !agent_is_gathered(unit);
+               !unit->is_gathered;
 }
 
 /* Finds a unit that must start before this one and has not yet. NULL if none, or on a read error. */
@@ -233,6 +234,7 @@ static void after_free(AgentUnit *unit) {
 }
 
 const AgentFeature after_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(List),
         .on_assignment = after_on_assignment,

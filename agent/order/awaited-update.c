@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "agent/order/due.h"
+#include "agent/order/order.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/record/update.h"
 #include "lib/unit/options/update.h"
@@ -112,6 +113,7 @@ static bool watch_update(AgentUnit *job) {
         return true;
 }
 
-const AgentFeature awaited_update_feature = { .update = watch_update,
+const AgentFeature awaited_update_feature = { .phase = AGENT_PHASE_OBSERVE,
+                                              .update = watch_update,
                                               .close = watch_free,
                                               .free = watch_free };

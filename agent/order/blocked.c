@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "agent/order/assigned.h"
+#include "agent/order/order.h"
 #include "agent/units/units.h"
 #include "lib/base/text.h"
 #include "lib/model/readiness.h"
@@ -266,6 +267,7 @@ static unsigned blocked_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature blocked_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .agent_bytes = sizeof(List),
         .on_assignment = blocked_on_assignment,
         .on_host_unit = blocked_on_host_unit,

@@ -13,8 +13,8 @@
  *     \--a conflict--> WAITING, and asks again every second: the end of a run may not be reported */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/order/assigned.h"
+#include "agent/order/order.h"
 #include "lib/base/log.h"
 #include "lib/model/readiness.h"
 
@@ -132,7 +132,7 @@ static uint64_t digest_runs(const Agent *agent) {
         uint64_t sum = 0;
 
         FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node)
-                if (unit->op && unit->op->request.goes_last && !agent_is_gathered(unit))
+                if (unit->op && unit->op->request.goes_last && !unit->is_gathered)
                         sum += agent_hash_mark(unit->name);
         return sum;
 }
@@ -265,6 +265,7 @@ static unsigned conflicts_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature conflicts_feature = {
+        .phase = AGENT_PHASE_RECHECK,
         .unit_bytes = sizeof(bool),
         .on_assignment = conflicts_on_assignment,
         .adopt = note_done,

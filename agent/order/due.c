@@ -12,6 +12,7 @@
 
 #include "agent/core/state.h"
 #include "agent/core/step.h"
+#include "agent/order/order.h"
 #include "agent/units/units.h"
 #include "lib/model/health.h"
 #include "lib/unit/options/update.h"
@@ -349,6 +350,7 @@ static void due_free(AgentUnit *unit) {
 }
 
 const AgentFeature due_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(char *),
         .on_assignment = due_on_assignment,
         .on_host_unit = due_on_host_unit,

@@ -3,8 +3,8 @@
 
 /* The mark of a due unit: mark.c makes it, and due.c acts on it. */
 
-#include "agent/feature-table.h"
 #include "agent/order/due-plan.h"
+#include "agent/order/order.h"
 
 /* What has last happened to a unit that is to run. The letters are written to a link. */
 typedef enum Course

@@ -11,7 +11,7 @@
  * The start ends the hold. If the request ends in another way, the hold ends here. */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
+#include "agent/order/order.h"
 
 /* Not a job that only counts as run: the second half of the restart would run it. */
 static bool may_be_held(const AgentUnit *unit) {
@@ -66,6 +66,7 @@ static int hold_begin(AgentOp *op) {
 }
 
 const AgentFeature hold_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .update = hold_update,
         .describe = hold_describe,
         .planned = hold_planned,

@@ -17,6 +17,7 @@
 #include "agent/core/state.h"
 #include "agent/core/step.h"
 #include "agent/order/due.h"
+#include "agent/order/order.h"
 #include "agent/units/units.h"
 #include "lib/base/text.h"
 #include "lib/model/health.h"
@@ -215,8 +216,8 @@ static void revive_failed(const AgentUnit *changed) {
                 AgentUnit *unit = agent_find(changed->agent, next->name);
 
                 if (streq(agent_unit_active(unit), "failed") && agent_unit_is_to_run(unit) &&
-                    agent_unit_is_done(unit) && !due_of(unit) && !unit->why &&
-                    !agent_owes_period(unit) && agent_needs(unit, changed))
+                    agent_unit_is_done(unit) && !due_of(unit) && !unit->why && !unit->owes_period &&
+                    agent_needs(unit, changed))
                         make_due(unit, changed, COURSE_TAKEN, false);
         }
 }
@@ -297,7 +298,7 @@ static void note_down(AgentUnit *unit, const HostUnit *host_unit) {
 
         if (culprit)
                 make_due(unit, culprit, COURSE_TAKEN,
-                         agent_course(unit) == COURSE_UP && !unit->why && !agent_owes_period(unit));
+                         agent_course(unit) == COURSE_UP && !unit->why && !unit->owes_period);
         if (!due_of(unit) && !agent_unit_is_running(unit) && !(host_unit && host_unit->has_job))
                 set_course(unit,
                            host_unit && host_unit->was_stopped ? COURSE_STOPPED : COURSE_ENDED);
@@ -427,6 +428,7 @@ static void mark_turn(Agent *agent) {
 }
 
 const AgentFeature mark_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(Seen),
         .agent_bytes = sizeof(Marks),
         .on_assignment = mark_on_assignment,

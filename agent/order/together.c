@@ -8,9 +8,9 @@
  * The units that start later rely on a start that is gathered (after.c), so nothing may defer it any
  * more. That is why it is checked for conflicts before it is gathered. */
 
+#include "agent/copies/wait.h"
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/moves/wait.h"
+#include "agent/order/order.h"
 
 constexpr uint64_t TOGETHER_US = 2 * US_PER_S; /* longest wait after the latest load has begun */
 
@@ -33,18 +33,15 @@ typedef struct Together {
 DEFINE_AGENT_STATE(together_of, Together, together_feature)
 DEFINE_UNIT_STATE(gathering_of, uint8_t, together_feature)
 
-static void set_gathering(const AgentUnit *unit, Gathering gathering) {
+static void set_gathering(AgentUnit *unit, Gathering gathering) {
         Together *together = together_of(unit->agent);
 
         together->n_units[*gathering_of(unit)] -= *gathering_of(unit) != GATHERING_NONE;
         together->n_units[gathering] += gathering != GATHERING_NONE;
         *gathering_of(unit) = gathering;
+        unit->is_gathered = gathering >= GATHERING_WAITS;
         if (together->n_units[GATHERING_WAITS] == 0)
                 timer_clear(&together->timer);
-}
-
-bool agent_is_gathered(const AgentUnit *unit) {
-        return *gathering_of(unit) >= GATHERING_WAITS;
 }
 
 /* Later features replace the steps of jobs, sockets and timers, so their starts are not certain yet. */
@@ -55,7 +52,7 @@ static bool is_plain(const AgentUnit *unit) {
 
 /* A unit that is not released in this turn goes into the next batch. */
 bool agent_starts_with(const AgentUnit *unit, const AgentUnit *other) {
-        if (!agent_is_gathered(unit) || !is_plain(unit) ||
+        if (!unit->is_gathered || !is_plain(unit) ||
             agent_conflict_of_start(unit) != AGENT_CONFLICT_NONE)
                 return false;
         return !other || (*gathering_of(unit) == GATHERING_STARTS) ==
@@ -103,7 +100,7 @@ static bool goes_with_others(const AgentUnit *unit, AgentStep step) {
                agent_unit_is_to_run(unit) && unit->bar == AGENT_BAR_NONE;
 }
 
-static void await_load(const AgentUnit *unit) {
+static void await_load(AgentUnit *unit) {
         Together *together = together_of(unit->agent);
         const uint64_t now_us = loop_now_us(unit->agent->loop);
 
@@ -172,6 +169,7 @@ static unsigned together_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature together_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(uint8_t),
         .agent_bytes = sizeof(Together),
         .turn = together_turn,

@@ -21,8 +21,8 @@
 
 #include "lib/unit/options/wait-for.h"
 
-#include "agent/feature-table.h"
 #include "agent/order/awaited.h"
+#include "agent/order/order.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/needs.h"
@@ -699,6 +699,7 @@ static unsigned wait_for_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature wait_for_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .agent_bytes = sizeof(Gates),
         .on_assignment = wait_for_on_assignment,
         .turn = wait_for_turn,
@@ -712,4 +713,5 @@ const AgentFeature wait_for_feature = {
         .free = gate_free,
 };
 
-const AgentFeature job_wait_for_feature = { .filter = job_wait_for_filter };
+const AgentFeature job_wait_for_feature = { .phase = AGENT_PHASE_REPLACE,
+                                            .filter = job_wait_for_filter };

@@ -37,7 +37,7 @@ typedef struct Gate {
 
 DEFINE_AGENT_STATE(gate_of, Gate, followers_feature)
 
-const char *agent_why_no_exclusive(const Agent *agent) {
+static const char *followers_why_no_exclusive(const Agent *agent) {
         const Gate *gate = gate_of(agent);
 
         if (gate->succession == SUCCESSION_FOUND)
@@ -219,7 +219,9 @@ static bool followers_update(AgentUnit *unit) {
 }
 
 const AgentFeature followers_feature = {
+        .phase = AGENT_PHASE_GATE,
         .agent_bytes = sizeof(Gate),
+        .why_no_exclusive = followers_why_no_exclusive,
         .turn = followers_turn,
         .update = followers_update,
 };

@@ -29,9 +29,10 @@
 
 #include <sys/param.h>
 
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 #include "agent/queries.h"
 #include "agent/restore/copy-age.h"
+#include "agent/restore/restore.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
@@ -374,6 +375,7 @@ static void found_turn(Agent *agent) {
 }
 
 const AgentFeature found_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .agent_bytes = sizeof(FoundList),
         .object_uses = AGENT_USES_OBJECT,
         .turn = found_turn,

@@ -66,6 +66,7 @@ static void held_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature held_secrets_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .update = held_update,
         .report = held_report,
         .free = held_free,

@@ -166,6 +166,7 @@ static void data_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature local_data_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(uint8_t),
         .agent_bytes = sizeof(bool),
         .on_assignment = data_on_assignment,

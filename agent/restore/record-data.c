@@ -19,6 +19,7 @@
 #include <sys/param.h>
 
 #include "agent/restore/comparison.h"
+#include "agent/restore/restore.h"
 
 enum {
         READS_MAX = 32,   /* comparisons that are not complete */
@@ -435,8 +436,15 @@ static void records_on_assignment(AgentUnit *unit, const ScheduleRecord *former)
                 save_assignment(unit, former->data_id != 0);
 }
 
+/* A boot without the store cannot compare it again. */
+static void records_save(const AgentUnit *unit, ScheduleRecord *assignment) {
+        assignment->is_unconfirmed |= agent_has_outdated_assignment(unit);
+}
+
 const AgentFeature record_data_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .agent_bytes = sizeof(RecordsSlot),
         .on_assignment = records_on_assignment,
         .turn = records_turn,
+        .save = records_save,
 };

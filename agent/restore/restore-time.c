@@ -91,4 +91,5 @@ void agent_restore_time_free(Agent *agent) {
         free(self);
 }
 
-const AgentFeature restore_time_feature = { .agent_bytes = sizeof(RestoreTime *) };
+const AgentFeature restore_time_feature = { .phase = AGENT_PHASE_FINISH,
+                                            .agent_bytes = sizeof(RestoreTime *) };

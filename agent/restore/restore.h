@@ -4,7 +4,11 @@
 /* What the features of this folder offer to others. Each function takes any unit. */
 
 #include "agent/agent.h"
-#include "agent/feature-table.h"
+#include "agent/core/feature.h"
+
+/* The features of this folder; agent/feature-table.c says what each does. */
+extern const AgentFeature followers_feature, found_feature, held_secrets_feature,
+        local_data_feature, record_data_feature, restore_time_feature;
 
 /* found.c */
 

@@ -14,7 +14,6 @@
 #include <sys/param.h>
 
 #include "agent/core/state.h"
-#include "agent/feature-table.h"
 #include "agent/units/announcement.h"
 #include "agent/units/units.h"
 #include "lib/base/address.h"
@@ -621,6 +620,7 @@ static void announce_free(AgentUnit *unit) {
 }
 
 const AgentFeature announce_feature = {
+        .phase = AGENT_PHASE_RECHECK,
         .unit_bytes = sizeof(bool),
         .agent_bytes = sizeof(Announcer),
         .on_assignment = withdraw_on_assignment,

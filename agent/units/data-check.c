@@ -5,7 +5,7 @@
  * The host does the check (lib/host/data.h). This passes on what the assignment says of the data, and
  * reports what the host finds. */
 
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/host/data.h"
 #include "lib/unit/active-state.h"
@@ -119,6 +119,7 @@ static void data_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature data_check_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(UnitData),
         .on_assignment = data_on_assignment,
         .update = data_update,

@@ -7,7 +7,7 @@
  *
  * That is repeated until the record says so, even if the unit has gone down meanwhile. */
 
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/host/facts.h"
 #include "lib/unit/active-state.h"
 
@@ -122,6 +122,7 @@ static bool use_update(AgentUnit *unit) {
 }
 
 const AgentFeature data_use_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .object_uses = AGENT_USES_OBJECT,
         .update = use_update,
         .close = use_close,

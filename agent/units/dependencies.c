@@ -452,7 +452,9 @@ static void pod_on_host_unit(AgentUnit *pod, const HostUnit *host_unit) {
                 return_to_pod(unit, pod);
 }
 
-const AgentFeature pod_feature = { .unit_bytes = sizeof(bool), .on_host_unit = pod_on_host_unit };
+const AgentFeature pod_feature = { .phase = AGENT_PHASE_OBSERVE,
+                                   .unit_bytes = sizeof(bool),
+                                   .on_host_unit = pod_on_host_unit };
 
 /* Queries */
 
@@ -528,6 +530,7 @@ static unsigned dependencies_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature dependencies_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(char *),
         .agent_bytes = sizeof(Dependencies),
         .on_assignment = dependencies_on_assignment,

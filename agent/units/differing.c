@@ -159,6 +159,7 @@ static void differing_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature differing_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(Differing),
         .agent_bytes = sizeof(int64_t),
         .on_assignment = differing_on_assignment,

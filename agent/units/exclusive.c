@@ -35,8 +35,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/copies/wait.h"
 #include "agent/core/step.h"
-#include "agent/moves/wait.h"
 #include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -147,13 +147,21 @@ static bool is_reported_done(const AgentUnit *unit) {
         return may_be_reported && !agent_unit_is_done(unit);
 }
 
+static const char *why_no_exclusive(const Agent *agent) {
+        const char *why = NULL;
+
+        FOREACH_FEATURE (feature, agent, why_no_exclusive)
+                why = why ?: (*feature)->why_no_exclusive(agent);
+        return why;
+}
+
 /* Is the unit Exclusive and not yet allowed to start? That is so while its lock or this machine's
  * membership is uncertain, or while the store may still report its request as done. */
 static bool must_await_lock(const AgentUnit *unit) {
         return assignment_is_exclusive(unit) &&
                (!agent_may_run_exclusive(unit->agent) || !agent_is_alone(unit->agent) ||
                 deadline_of(unit->agent)->n_ending > 0 || !lock_is_good(unit) ||
-                is_reported_done(unit) || (!is_there(unit) && agent_why_no_exclusive(unit->agent)));
+                is_reported_done(unit) || (!is_there(unit) && why_no_exclusive(unit->agent)));
 }
 
 /* Is the unit's file on this machine known to be Exclusive? */
@@ -202,8 +210,8 @@ static const char *lock_text(const AgentUnit *unit) {
                 return NULL;
         if (!agent_may_run_exclusive(unit->agent))
                 return "is Exclusive, and waits until this machine has renewed its lease";
-        if (agent_why_no_exclusive(unit->agent))
-                return agent_why_no_exclusive(unit->agent);
+        if (why_no_exclusive(unit->agent))
+                return why_no_exclusive(unit->agent);
         if (lock_of(unit) && lock_of(unit)->is_others)
                 return lock_of(unit)->text;
         if (!agent_is_alone(unit->agent) ||
@@ -329,7 +337,6 @@ static void agent_watch_deadline(Agent *agent) {
 
 void agent_exclusive_close(Agent *agent) {
         timer_clear(&deadline_of(agent)->expiry);
-        agent_followers_close(agent);
 }
 
 void agent_set_alone_from(Agent *agent, uint64_t until_us) {
@@ -460,6 +467,7 @@ static bool deadline_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome
 }
 
 const AgentFeature deadline_feature = {
+        .phase = AGENT_PHASE_GATE,
         .agent_bytes = sizeof(Deadline),
         .turn = deadline_check,
         .adopt = deadline_adopt,
@@ -725,6 +733,7 @@ static void lock_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature lock_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .object_uses = AGENT_USES_OBJECT,
         .update = lock_update,
         .describe = lock_describe,

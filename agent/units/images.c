@@ -11,7 +11,7 @@
  * does not touch its container. */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/base/backoff.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
@@ -491,6 +491,7 @@ static bool images_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) 
 }
 
 const AgentFeature images_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(UnitImage),
         .object_uses = AGENT_USES_OBJECT,
         .on_assignment = images_on_assignment,

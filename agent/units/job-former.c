@@ -14,7 +14,6 @@
  * With RemainAfterExit=yes, the skipped unit is active in systemd, so only a restart runs it again. */
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/units/job-once.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -300,6 +299,7 @@ static void former_on_assignment(AgentUnit *unit, const ScheduleRecord *before) 
 }
 
 const AgentFeature job_former_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(Former),
         .on_assignment = former_on_assignment,
         .on_host_unit = former_on_host_unit,

@@ -20,7 +20,6 @@
 
 #include "agent/units/job-once.h"
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/units/units.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/oneshot.h"
@@ -394,6 +393,7 @@ static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
 }
 
 const AgentFeature job_once_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(Once),
         .agent_bytes = sizeof(Skipping),
         .on_assignment = once_on_assignment,

@@ -14,10 +14,10 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "agent/feature-table.h"
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 #include "agent/units/job-file.h"
 #include "agent/units/job-runs.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 /* Reads the record. While the job waits, watches it, and the unit's state on another machine. */

@@ -663,6 +663,7 @@ static void job_close(AgentUnit *unit) {
 }
 
 const AgentFeature job_feature = {
+        .phase = AGENT_PHASE_REPLACE,
         .agent_bytes = sizeof(bool), /* job-runs.c: job_file_adopt() was called */
         .object_uses = AGENT_USES_OBJECT | AGENT_USES_TIME,
         .on_host_unit = job_on_host_unit,

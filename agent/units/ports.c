@@ -4,7 +4,7 @@
 
 #include "lib/unit/options/ports.h"
 
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/unit/activation.h"
 
 constexpr uint64_t PORTS_POLL_US = US_PER_S;
@@ -69,6 +69,7 @@ static void ports_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature ports_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(bool),
         .filter = ports_filter,
         .report = ports_report,

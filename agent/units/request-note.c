@@ -231,6 +231,7 @@ static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
 }
 
 const AgentFeature note_feature = {
+        .phase = AGENT_PHASE_FINISH,
         .unit_bytes = sizeof(RequestNote),
         .on_host_unit = note_on_host_unit,
         .adopt = note_adopt,

@@ -84,7 +84,7 @@ static void socket_planned(AgentUnit *unit, AgentStep step) {
 /* Is the service being started, other than in the socket's batch, which systemd puts in order? */
 static bool starts_apart(const AgentUnit *service, AgentStep socket_step) {
         return service->op && agent_step_starts(service->op->step) &&
-               (socket_step != AGENT_STEP_START || !agent_is_gathered(service) ||
+               (socket_step != AGENT_STEP_START || !service->is_gathered ||
                 agent_unit_is_running(service));
 }
 
@@ -150,6 +150,7 @@ static void socket_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature socket_feature = {
+        .phase = AGENT_PHASE_REPLACE,
         .unit_bytes = sizeof(UnitSocket),
         .planned = socket_planned,
         .filter = socket_filter,

@@ -282,6 +282,7 @@ static unsigned templates_uses(const AgentUnit *unit) {
 }
 
 const AgentFeature templates_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .unit_bytes = sizeof(UnitTemplates),
         .agent_bytes = sizeof(Templates),
         .turn = templates_turn,

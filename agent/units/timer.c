@@ -597,6 +597,7 @@ static void timer_close(AgentUnit *unit) {
 }
 
 const AgentFeature timer_feature = {
+        .phase = AGENT_PHASE_REPLACE,
         .agent_bytes = sizeof(List),
         .object_uses = AGENT_USES_OBJECT,
         .on_host_unit = timer_on_host_unit,

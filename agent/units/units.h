@@ -3,8 +3,23 @@
 
 /* What the features of this folder offer to the rest of the agent. Each function takes any unit. */
 
-#include "agent/feature-table.h"
+#include "agent/core/feature.h"
 #include "lib/unit/needs.h"
+
+/* The features of this folder; agent/feature-table.c says what each does. */
+extern const AgentFeature announce_feature, data_check_feature, data_use_feature, deadline_feature,
+        dependencies_feature, differing_feature, images_feature, job_feature, job_former_feature,
+        job_once_feature, lock_feature, note_feature, pod_feature, ports_feature, socket_feature,
+        templates_feature, timer_feature;
+
+/* A run that the daemon's earlier run has announced stays so, whether or not its ports listen. */
+void agent_announce_adopt(AgentUnit *unit, const StateRecord *state);
+
+/* Does the unit's healthy period wait for a port to listen? The unit is marked when one does. */
+bool agent_awaits_ports(const AgentUnit *unit);
+
+/* Ask the kernel again about those ports. */
+void agent_renew_ports(AgentUnit *unit);
 
 /* dependencies.c */
 

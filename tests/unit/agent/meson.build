@@ -1,6 +1,6 @@
 agent_fixture = static_library('agent_fixture', 'fixture.c', dependencies: check, link_with: sim_cluster, include_directories: root)
 
-foreach name : ['agent', 'boot', 'boot-copy', 'doctor', 'check', 'claim', 'content', 'data', 'due', 'edges', 'global-job', 'handover', 'identity', 'interrupted', 'job', 'keeps', 'dependencies', 'pace', 'plan', 'listening', 'membership', 'membership-plan', 'network', 'provisional', 'quadlet', 'reboot', 'refusal', 'rejoin', 'reload', 'reports', 'socket', 'identity-change', 'templates', 'timer', 'try-elsewhere', 'troubles']
+foreach name : ['agent', 'boot', 'boot-copy', 'doctor', 'check', 'claim', 'content', 'data', 'due', 'edges', 'features', 'global-job', 'handover', 'identity', 'interrupted', 'job', 'keeps', 'dependencies', 'pace', 'plan', 'listening', 'membership', 'membership-plan', 'network', 'provisional', 'quadlet', 'reboot', 'refusal', 'rejoin', 'reload', 'reports', 'socket', 'identity-change', 'templates', 'timer', 'try-elsewhere', 'troubles']
   test('agent ' + name,
     executable('test-agent-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [agent_fixture, sim_cluster]),
     suite: name == 'global-job' ? ['unit', 'slow'] : 'unit', env: ['CK_FORK=no'], timeout: 120)

@@ -4,13 +4,11 @@
  * and handover.c (before it stops here) share: a few watched records, and a text in the unit's state
  * that says what it waits for. Jobs and timers use CopyWatch, too. */
 
-#include "agent/moves/wait.h"
+#include "agent/copies/wait.h"
 
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include "agent/feature-table.h"
 
 /* Longer than an agent takes to report a unit it works on. */
 constexpr uint64_t COPY_ABSENT_US = US_PER_S;
@@ -122,6 +120,7 @@ static void wait_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature wait_feature = {
+        .phase = AGENT_PHASE_DEFER,
         .object_uses = AGENT_USES_TIME,
         .on_assignment = wait_on_assignment,
         .adopt = wait_adopt,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "agent/moves/old-copy.h"
+#include "agent/copies/old-copy.h"
 
 constexpr uint64_t ENDED_US = US_PER_S;
 /* A copy that ends sooner may be in a crash loop, and no better than a successor with the same

@@ -4,8 +4,11 @@
 /* Waiting for other machines before a unit starts here (await-predecessor.c), or stops here
  * (handover.c). */
 
+#include "agent/copies/old-copy.h"
 #include "agent/core/feature.h"
-#include "agent/moves/old-copy.h"
+
+/* The feature of this folder; agent/feature-table.c says what it does. */
+extern const AgentFeature wait_feature;
 
 /* Decides when other machines no longer have a copy of a unit: when none of them has a state of it. A
  * state that was seen and then deleted is enough. One that is missing from the start may be about to be
