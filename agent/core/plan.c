@@ -67,8 +67,8 @@ static AgentStep plan_unwanted(const AgentSituation *situation, bool is_there) {
         if (!is_there && *situation->active == '\0')
                 return AGENT_STEP_FORGET;
         /* A unit that is stopping counts: a stop during ExecStopPost= would cancel a finished run. */
-        if (!situation->is_let_go &&
-            (situation->may_restart || agent_is_running(situation->active)))
+        if (situation->kept != AGENT_KEPT_NO_LONGER &&
+            (situation->kept == AGENT_KEPT_RESTARTING || agent_is_running(situation->active)))
                 return AGENT_STEP_KEEP;
         return must_stop(situation) ? AGENT_STEP_STOP : AGENT_STEP_UNLOAD;
 }
@@ -83,7 +83,7 @@ static AgentStep plan_launched(const AgentSituation *situation) {
             agent_is_running(situation->active))
                 return AGENT_STEP_RESTART;
         /* A program that keeps failing is up now and then, so start it if its last start failed. */
-        if (active_state_is_up(situation->active) && !situation->is_failed)
+        if (active_state_is_up(situation->active) && situation->result != AGENT_RESULT_FAILED)
                 return AGENT_STEP_DONE;
         return when_free(situation, AGENT_STEP_START);
 }
@@ -120,7 +120,7 @@ static AgentStep plan_install(const AgentSituation *situation) {
 
 /* Has someone removed or changed the desired file? A failed request may never have installed it. */
 static bool has_lost_file(const AgentSituation *situation) {
-        return situation->was_installed && *situation->active != '\0' &&
+        return situation->file != AGENT_FILE_NEW && *situation->active != '\0' &&
                !streq_optional(situation->hash, situation->assignment->file);
 }
 
@@ -135,31 +135,32 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
         if (!assignment)
                 return plan_unwanted(situation, is_there);
 
-        is_same = is_there && !situation->is_lacking && !situation->is_reload_open &&
-                  streq(situation->hash, assignment->file);
+        is_same = is_there && situation->result != AGENT_RESULT_LACKING &&
+                  !situation->is_reload_open && streq(situation->hash, assignment->file);
         is_done = situation->done_generation == assignment->generation &&
-                  (situation->is_failed || !situation->is_reload_open);
+                  (situation->result == AGENT_RESULT_FAILED || !situation->is_reload_open);
         if (is_done && is_same && situation->is_due)
                 return when_free(situation, AGENT_STEP_START);
-        if (is_done && (is_same || (situation->is_failed && !has_lost_file(situation))))
+        if (is_done &&
+            (is_same || (situation->result == AGENT_RESULT_FAILED && !has_lost_file(situation))))
                 return AGENT_STEP_NONE;
 
         /* The right file was installed, so someone removed or changed it by hand: different desired
          * content would come with a new request. If nothing is left of the unit, it is loaded again
          * from scratch. */
-        if (is_done && !situation->is_lacking && *situation->active != '\0')
+        if (is_done && situation->result != AGENT_RESULT_LACKING && *situation->active != '\0')
                 return AGENT_STEP_REPAIR;
         /* Likewise during a start that an earlier fleetd has requested. */
-        if (situation->is_begun && has_lost_file(situation) &&
+        if (situation->file == AGENT_FILE_BEGUN && has_lost_file(situation) &&
             agent_progress(situation->active) == 1)
                 return AGENT_STEP_REPAIR;
-        if (is_done && !situation->is_lacking && !is_there)
+        if (is_done && situation->result != AGENT_RESULT_LACKING && !is_there)
                 return when_free(situation, AGENT_STEP_LOAD);
-        if (!is_same && (situation->is_kept || situation->is_under_way))
+        if (!is_same && situation->keeping != AGENT_KEEPS_NOTHING)
                 return plan_install(situation);
         if (!is_same)
                 return is_there ? plan_change(situation) : when_free(situation, AGENT_STEP_LOAD);
-        if (situation->is_kept)
+        if (situation->keeping == AGENT_KEEPS_RESULT)
                 return AGENT_STEP_DONE;
         if (agent_assignment_starts(assignment))
                 return plan_launched(situation);
@@ -167,7 +168,8 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
         if (situation->was_stopped && !situation->must_stop &&
             agent_progress(situation->active) > 0)
                 return AGENT_STEP_DONE;
-        return must_stop(situation) && !situation->is_under_way ? AGENT_STEP_STOP : AGENT_STEP_DONE;
+        return must_stop(situation) && situation->keeping != AGENT_KEEPS_RUN ? AGENT_STEP_STOP
+                                                                             : AGENT_STEP_DONE;
 }
 
 AgentStep agent_plan(const AgentSituation *situation) {

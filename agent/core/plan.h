@@ -48,6 +48,34 @@ uint64_t agent_request(const ScheduleRecord *assignment);
 /* Does the assignment's request start the unit? */
 bool agent_assignment_starts(const ScheduleRecord *assignment);
 
+/* How the last completed request has ended. */
+typedef enum AgentResult {
+        AGENT_RESULT_GOOD,    /* also if there is none */
+        AGENT_RESULT_FAILED,  /* for good */
+        AGENT_RESULT_LACKING, /* for lack of a resource: the unit file must still be installed */
+} AgentResult;
+
+/* How far agent_request() has got, if the assignment only changes content. */
+typedef enum AgentKeeping {
+        AGENT_KEEPS_NOTHING, /* the request is still to be carried out */
+        AGENT_KEEPS_RUN,     /* it is not done yet, but its job is running */
+        AGENT_KEEPS_RESULT,  /* it is done */
+} AgentKeeping;
+
+/* What fleetd has done with the desired file. */
+typedef enum AgentInstalled {
+        AGENT_FILE_NEW,       /* nothing, or it has installed another one since */
+        AGENT_FILE_INSTALLED, /* it has installed it */
+        AGENT_FILE_BEGUN,     /* and it was there for agent_request() */
+} AgentInstalled;
+
+/* How long a unit without an assignment stays. If features differ, the last value counts. */
+typedef enum AgentKept {
+        AGENT_KEPT_RUNNING,    /* while it runs, until another machine does */
+        AGENT_KEPT_RESTARTING, /* likewise, although `active` may say down */
+        AGENT_KEPT_NO_LONGER,  /* stop it without waiting for another machine */
+} AgentKept;
+
 /* The input of a decision. */
 typedef struct AgentSituation {
         const ScheduleRecord *assignment; /* what is desired; NULL = not scheduled here */
@@ -55,10 +83,10 @@ typedef struct AgentSituation {
         const char *hash;         /* of the unit file on the host; NULL or empty = none */
         const char *active;       /* systemd's ActiveState; "" = unknown */
         uint64_t done_generation; /* last request that was completed, successfully or not */
-        bool is_failed;           /* that request failed */
-        bool was_installed;       /* fleetd has installed the desired file, and no other since */
-        /* That request failed for lack of a resource: the unit file must still be installed. */
-        bool is_lacking;
+        AgentResult result;       /* of that request */
+        AgentKeeping keeping;
+        AgentInstalled file;
+        AgentKept kept;
         bool is_restart_due; /* a requested restart is outstanding: restart the unit if it runs, even
                                 while it is still starting */
         bool is_due;         /* it is down, and is to start although its request is done */
@@ -67,14 +95,9 @@ typedef struct AgentSituation {
         bool is_reload_open; /* a reload was interrupted, so `hash` does not say what runs */
         bool must_wait;      /* do not load or start it yet */
         bool must_restart;   /* what runs cannot take over the new file without a restart */
-        bool is_let_go;   /* without an assignment: stop it without waiting for another machine */
-        bool may_restart; /* without an assignment: it is kept although `active` may say down */
-        bool is_barred;   /* it must leave the host, whatever the assignment says */
+        bool is_barred;      /* it must leave the host, whatever the assignment says */
         /* Stop it even if `active` says that it is down, unless the assignment starts it. */
         bool must_stop;
-        bool is_kept;      /* the assignment only changes content, and agent_request() is done */
-        bool is_under_way; /* agent_request() is not done yet, but its job is running */
-        bool is_begun;     /* the file that `was_installed` was there for agent_request() */
         bool lacks_lock;   /* the assignment is Exclusive, but it runs without that lock */
         bool is_differing; /* it runs later content than a restored store has: leave it alone */
         bool was_stopped;  /* the agent has already stopped it for this request */
@@ -90,8 +113,8 @@ bool agent_is_running(const char *active);
 unsigned agent_progress(const char *active);
 
 /* Decide on the next step. A running unit that is no longer scheduled here keeps running until
- * `is_let_go`. Each request, identified by its generation, is carried out once: if the unit later
- * changes by itself or an operator changes it, that is not undone (rule 7.2 of tests/compatibility.md).
+ * `kept` ends that. Each request, identified by its generation, is carried out once: a later change of
+ * the unit is not undone (rule 7.2 of tests/compatibility.md), unless it has made the unit due.
  * For changed content the order is: prepare it, stop the old copy, load it, start the new copy. If an
  * assignment only changes content, the file is installed without stopping the unit. */
 AgentStep agent_plan(const AgentSituation *situation);

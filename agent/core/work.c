@@ -98,7 +98,16 @@ static void unit_note_file(AgentUnit *unit, const HostUnit *host_unit) {
                 unit->n_retries = 0;
 }
 
+static AgentResult unit_result(const AgentUnit *unit) {
+        if (unit->failure == AGENT_FAILURE_LACK)
+                return AGENT_RESULT_LACKING;
+        return unit->why ? AGENT_RESULT_FAILED : AGENT_RESULT_GOOD;
+}
+
 static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
+        /* A repair needs the preparation, which is not repeated once it has failed. */
+        const bool was_installed = unit->installed == agent_hash_mark(unit->assignment.file) &&
+                                   !unit->is_unprepared;
         bool empties = unit->agent->stay == AGENT_EMPTIES;
         AgentSituation situation = {
                 .assignment = agent_assignment(unit),
@@ -106,11 +115,9 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .hash = host_unit ? host_unit->hash : NULL,
                 .active = host_unit ? host_unit->active : "",
                 .done_generation = unit->done_generation,
-                .is_failed = unit->why && unit->failure != AGENT_FAILURE_LACK,
-                /* A repair needs the preparation, which is not repeated once it has failed. */
-                .was_installed = unit->installed == agent_hash_mark(unit->assignment.file) &&
-                                 !unit->is_unprepared,
-                .is_lacking = unit->failure == AGENT_FAILURE_LACK,
+                .result = unit_result(unit),
+                .keeping = unit->is_kept ? AGENT_KEEPS_RESULT : AGENT_KEEPS_NOTHING,
+                .file = was_installed ? AGENT_FILE_INSTALLED : AGENT_FILE_NEW,
                 .must_prepare = !unit->is_prepared && (unit->assignment.has_secrets ||
                                                        quadlet_kind(unit->name) != QUADLET_NONE),
                 .is_outdated = host_unit && host_unit->is_outdated,
@@ -118,10 +125,10 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .must_restart = unit->must_restart,
                 .is_restart_due = unit->assignment.restart > unit->restarted,
                 .is_due = unit->is_due,
-                .is_let_go = unit->move == AGENT_MOVE_OVER || empties,
+                .kept = unit->move == AGENT_MOVE_OVER || empties ? AGENT_KEPT_NO_LONGER
+                                                                 : AGENT_KEPT_RUNNING,
                 .is_barred = unit->bar != AGENT_BAR_NONE,
                 .must_stop = unit->bar == AGENT_BAR_STOP || unit->may_start,
-                .is_kept = unit->is_kept,
                 .was_stopped = unit->was_stopped,
                 .may_run_old = unit->may_run_old && unit->assignment.starts_once,
         };

@@ -718,7 +718,9 @@ static bool handover_update(AgentUnit *unit) {
 }
 
 static void handover_describe(const AgentUnit *unit, AgentSituation *situation) {
-        situation->may_restart = agent_wait(unit) && agent_wait(unit)->copy.state != OLD_COPY_DOWN;
+        if (situation->kept == AGENT_KEPT_RUNNING && agent_wait(unit) &&
+            agent_wait(unit)->copy.state != OLD_COPY_DOWN)
+                situation->kept = AGENT_KEPT_RESTARTING;
 }
 
 static AgentStep handover_filter(AgentUnit *unit, AgentStep step) {

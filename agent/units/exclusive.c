@@ -722,7 +722,8 @@ bool agent_has_lock(const AgentUnit *unit) {
 static void lock_describe(const AgentUnit *unit, AgentSituation *situation) {
         situation->must_wait |= must_await_lock(unit);
         /* Stop at once if this machine has the lock: the unit's next machine is waiting for it. */
-        situation->is_let_go |= agent_has_lock(unit);
+        if (agent_has_lock(unit))
+                situation->kept = AGENT_KEPT_NO_LONGER;
         situation->lacks_lock = agent_lacks_lock(unit);
 }
 

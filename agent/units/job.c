@@ -464,8 +464,9 @@ bool agent_job_is_under_way(const AgentUnit *unit) {
 static void job_describe(const AgentUnit *unit, AgentSituation *situation) {
         const AgentJob *job = job_of(unit);
 
-        situation->is_under_way = job && job->phase == JOB_RUNNING && unit->assignment.keeps > 0 &&
-                                  job->generation == agent_request(&unit->assignment);
+        if (!unit->is_kept && job && job->phase == JOB_RUNNING && unit->assignment.keeps > 0 &&
+            job->generation == agent_request(&unit->assignment))
+                situation->keeping = AGENT_KEEPS_RUN;
 }
 
 static void job_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {

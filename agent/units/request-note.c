@@ -193,11 +193,13 @@ static void note_adopt(AgentUnit *unit) {
 static void note_describe(const AgentUnit *unit, AgentSituation *situation) {
         RequestNote note = *note_of(unit);
 
-        if (!situation->was_installed || !situation->assignment || agent_unit_has_content(unit))
+        if (situation->file == AGENT_FILE_NEW || !situation->assignment ||
+            agent_unit_has_content(unit))
                 return;
         if (note.request == 0)
                 note_read(unit, &note);
-        situation->is_begun = note.request == agent_request(&unit->assignment);
+        if (note.request == agent_request(&unit->assignment))
+                situation->file = AGENT_FILE_BEGUN;
 }
 
 static bool is_to_stay_down(const AgentUnit *unit) {

@@ -34,8 +34,8 @@ static void check(const PlanRow *rows, size_t n_rows) {
                         .hash = rows[i].hash,
                         .active = rows[i].active,
                         .done_generation = rows[i].done,
-                        .is_failed = rows[i].is_failed,
-                        .is_let_go = rows[i].is_let_go,
+                        .result = rows[i].is_failed ? AGENT_RESULT_FAILED : AGENT_RESULT_GOOD,
+                        .kept = rows[i].is_let_go ? AGENT_KEPT_NO_LONGER : AGENT_KEPT_RUNNING,
                 };
 
                 memcpy(row.file, wanted, sizeof(row.file));
@@ -161,11 +161,11 @@ START_TEST(test_files_of_failed_requests) {
                                              .hash = rows[i].hash,
                                              .active = rows[i].active,
                                              .done_generation = GENERATION,
-                                             .is_failed = true,
-                                             .was_installed = true };
+                                             .result = AGENT_RESULT_FAILED,
+                                             .file = AGENT_FILE_INSTALLED };
 
                 ck_assert_int_eq(agent_plan(&situation), rows[i].step);
-                situation.was_installed = false;
+                situation.file = AGENT_FILE_NEW;
                 ck_assert_int_eq(agent_plan(&situation), AGENT_STEP_NONE);
         }
 }
@@ -269,7 +269,7 @@ START_TEST(test_lacking) {
                         .hash = rows[i].hash,
                         .active = rows[i].active,
                         .done_generation = rows[i].done,
-                        .is_lacking = true,
+                        .result = AGENT_RESULT_LACKING,
                 };
 
                 memcpy(row.file, wanted, sizeof(row.file));
