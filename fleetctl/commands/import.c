@@ -112,14 +112,64 @@ static int store_secrets(const Cli *cli, const ComposeResult *result) {
                 "An import replaces no secret. Change each with 'fleetctl secret set NAME', or repeat with --keep-secrets if the cluster's values are right.\nIf they are another project's, import into a folder of another name.");
 }
 
+/* Does the cluster have this secret, with the same value? Stores nothing. */
+static bool is_stored(Client *client, const SecretList *list, const ComposeItem *secret) {
+        _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
+
+        return secret_list_find(list, secret->name) &&
+               secrets_create(client, secret->name, &secret->content, &entry, &(Diag){ 0 }) == 0;
+}
+
+/* No password is sent to a cluster that does not run this project. */
+static bool runs_project(Cli *cli, const char *project, const ComposeResult *result) {
+        _cleanup_(page_done) Page page = { 0 };
+        Diag diag = { 0 };
+
+        return secrets_check_endpoint(cli->options.endpoint, &diag) == 0 && cli_connect(cli) == 0 &&
+               client_list(cli->client, LIST_UNITS_AND_SETS, (ListScope){ 0 }, &page, &diag) == 0 &&
+               project_id_is_in(result->id, project, &page);
+}
+
 /* The folder does not show when the value of a secret changes, and apply would use the old one. */
-static int report_unchecked_secrets(const ComposeFormer *former, const ComposeResult *result) {
-        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
-                if (strlist_has(&former->secrets, secret->name))
+static int compare_secrets(Cli *cli, const ComposeRequest *request, const ComposeResult *result,
+                           bool *ret_are_stored) {
+        _cleanup_(secret_list_done) SecretList list = { 0 };
+        size_t n_compared = 0;
+
+        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
+                if (!strlist_has(&request->former.secrets, secret->name))
+                        continue;
+                if (n_compared++ == 0 && runs_project(cli, request->project, result))
+                        (void)secrets_list(cli->client, &list, &(Diag){ 0 });
+                if (!is_stored(cli->client, &list, secret))
                         return cli_fail(
                                 "The folder is written, but the cluster may have older values of its secrets, such as %s: repeat with --store-secrets to compare them, or with --keep-secrets to leave them as they are.",
                                 secret->name);
+        }
+        *ret_are_stored = n_compared == result->n_secrets;
         return EXIT_OK;
+}
+
+/* A second import with --var-file is meant to have passwords of its own, as for staging. */
+static void warn_of_common_secrets(ComposeRequest request, const ComposeResult *result) {
+        _cleanup_(compose_result_done) ComposeResult usual = { 0 };
+        Options options = *request.options;
+
+        if (options.var_files.n_items == 0 || result->n_secrets == 0)
+                return;
+        options.var_files = options.vars = (StrList){ 0 };
+        request.options = &options;
+        compose_translate(&request, &usual);
+        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
+                const ComposeItem *other = compose_item_find(usual.secrets, usual.n_secrets,
+                                                             secret->name);
+
+                if (other && other->content.n_bytes == secret->content.n_bytes &&
+                    memcmp(other->content.data, secret->content.data, other->content.n_bytes) == 0)
+                        cli_warn(
+                                "%s: %s has the same value as without --var-file: for one of its own, take it from a variable of that file",
+                                secret->origin, secret->name);
+        }
 }
 
 static void print_names(const char *label, const StrList *names) {
@@ -144,36 +194,104 @@ static void print_clear_text(const ComposeResult *result) {
         print_names("attached", &attached);
 }
 
-static void print_advice(const Cli *cli, const char *folder, const ComposeResult *result) {
-        if (result->n_secrets > 0 && !cli->options.stores_secrets) {
-                (void)puts(
-                        "\nThese values are not in the folder. The cluster needs them as secrets:");
-                FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
-                        text_print_line(stdout, "    %s, from %s", secret->name, secret->origin);
-                (void)puts(
-                        "Repeat this command with --store-secrets, or run 'fleetctl secret set NAME' for each.");
-        }
+static void print_secrets(const ComposeResult *result) {
+        (void)puts("\nThese values are not in the folder. The cluster needs them as secrets:");
+        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets)
+                text_print_line(stdout, "    %s, from %s", secret->name, secret->origin);
+        (void)puts(
+                "Repeat this command with --store-secrets, or run 'fleetctl secret set NAME' for each.");
+}
+
+static void print_placement(const ComposeRequest *request, const char *folder,
+                            const ComposeResult *result) {
+        const bool is_spread = request->layout == COMPOSE_SPREAD_OUT;
+
         if (result->data.n_items == 0) {
                 (void)puts(
-                        "\nThe project runs on one machine, and moves as a whole unless an image has a VOLUME.");
-        } else {
-                (void)puts(
-                        "\nThe project stays on one machine, without failover, because its data is there:");
-                for (size_t i = 0; i < result->data.n_items; i++)
-                        text_print_line(stdout, "    %s", result->data.items[i]);
-                (void)puts(
-                        "Docker's existing data is not copied. To bring it along, run 'docker compose stop', and before the first apply:");
-                text_print_line(
-                        stdout,
-                        "  - choose the machine, with [X-Fleet] MachineMetadata=hostname=MACHINE in %s/container.d/machine.conf",
-                        folder);
-                (void)puts(
-                        "  - copy each path to it with 'rsync -a --numeric-ids', and each volume of 'docker volume ls' with\n"
-                        "    tar -C /var/lib/docker/volumes/OLD/_data --numeric-owner -c . | ssh root@MACHINE 'podman volume create NEW && podman volume import NEW -'");
+                        is_spread
+                                ? "\nThe project is spread over the machines. A service fails over, unless its image has a VOLUME."
+                                : "\nThe project runs on one machine, and moves as a whole unless an image has a VOLUME.");
+                return;
         }
+        (void)puts(
+                is_spread
+                        ? "\nThe project is spread over the machines. The services with this data stay on theirs, without failover:"
+                        : "\nThe project stays on one machine, without failover, because its data is there:");
+        for (size_t i = 0; i < result->data.n_items; i++)
+                text_print_line(stdout, "    %s", result->data.items[i]);
+        if (is_spread) {
+                if (request->former.names.n_items == 0)
+                        (void)puts(
+                                "Docker's existing data is not copied. To bring it along, import and apply without --spread first.");
+                return;
+        }
+        (void)puts(
+                "Docker's existing data is not copied. To bring it along, run 'docker compose stop', and before the first apply:");
+        text_print_line(
+                stdout,
+                "  - choose the machine, with [X-Fleet] MachineMetadata=hostname=MACHINE in %s/container.d/machine.conf",
+                folder);
+        (void)puts(
+                "  - copy each path to it with 'rsync -a --numeric-ids', and each volume of 'docker volume ls' with\n"
+                "    tar -C /var/lib/docker/volumes/OLD/_data --numeric-owner -c . | ssh root@MACHINE 'podman volume create NEW && podman volume import NEW -'");
+}
+
+/* Is the folder just what this import would write without --spread? Then nobody's edit is lost. */
+static bool only_spreads(ComposeRequest request, const char *folder) {
+        _cleanup_(compose_result_done) ComposeResult together = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (request.layout != COMPOSE_SPREAD_OUT || request.former.is_spread)
+                return false;
+        request.layout = COMPOSE_TOGETHER_SINGLY;
+        compose_translate(&request, &together);
+        compose_find_overwritten(folder, &together, &names);
+        return together.faults.n_items == 0 && names.n_items == 0;
+}
+
+static ComposeLayout choose_layout(const Options *options, const ComposeFormer *former) {
+        const bool is_spread = options->spread ? !streq(options->spread, "false")
+                                               : former->is_spread;
+
+        return is_spread ? COMPOSE_SPREAD_OUT : COMPOSE_TOGETHER;
+}
+
+/* The file that print_placement() has advised would hold all replicas on one machine. */
+static void check_machine_choice(const char *folder, StrList *ret_faults) {
+        _cleanup_(freep) char *path = source_join(folder, "container.d/machine.conf"), *text = NULL;
+
+        if (compose_real_system.read(path, &text, NULL) == 0 &&
+            strstr(text, "\nMachineMetadata=hostname="))
+                faults_add(
+                        ret_faults, path,
+                        "it would keep all services on one machine: remove it once the project runs, since those with data stay there anyway");
+}
+
+/* Says what was written, and deals with the secrets. Returns the exit code. */
+static int finish(Cli *cli, const ComposeRequest *request, const char *folder,
+                  const ComposeResult *result) {
+        bool are_stored = cli->options.stores_secrets || result->n_secrets == 0;
+        int code = EXIT_OK;
+
+        for (size_t i = 0; i < result->notes.n_items; i++)
+                cli_warn("%s", result->notes.items[i]);
+        warn_of_common_secrets(*request, result);
+        text_print_line(stdout, "Wrote %zu files to %s, as the set %s.", result->n_files,
+                        label_folder(folder), request->project);
+        print_clear_text(result);
+        if (cli->options.stores_secrets)
+                code = store_secrets(cli, result);
+        else if (!cli->options.keeps_secrets)
+                code = compare_secrets(cli, request, result, &are_stored);
+        if (code != EXIT_OK)
+                return code;
+        if (!are_stored)
+                print_secrets(result);
+        print_placement(request, folder, result);
         (void)putchar('\n');
         text_print_line(stdout, "To start it: fleetctl apply %s%s",
                         cli->options.force ? "--prune " : "", folder);
+        return EXIT_OK;
 }
 
 static int import(Cli *cli, const char *folder, const char *project) {
@@ -183,14 +301,16 @@ static int import(Cli *cli, const char *folder, const char *project) {
                                    &cli->options,
                                    &compose_real_system };
         _cleanup_(compose_result_done) ComposeResult result = { 0 };
-        int code = EXIT_OK;
 
         compose_read_former(folder, &former);
         request.former = former;
+        request.layout = choose_layout(&cli->options, &former);
         compose_translate(&request, &result);
         if (result.faults.n_items == 0)
                 compose_check_losses(folder, &result, &result.faults);
-        if (result.faults.n_items == 0 && !cli->options.force)
+        if (request.layout == COMPOSE_SPREAD_OUT)
+                check_machine_choice(folder, &result.faults);
+        if (result.faults.n_items == 0 && !cli->options.force && !only_spreads(request, folder))
                 check_overwritten(folder, &result);
         if (result.faults.n_items == 0 && cli->options.stores_secrets &&
             check_cluster(cli, project, &result) != EXIT_OK)
@@ -202,19 +322,7 @@ static int import(Cli *cli, const char *folder, const char *project) {
         compose_write(folder, &result, &result.faults);
         if (result.faults.n_items > 0)
                 return report_faults(&result.faults);
-
-        for (size_t i = 0; i < result.notes.n_items; i++)
-                cli_warn("%s", result.notes.items[i]);
-        text_print_line(stdout, "Wrote %zu files to %s, as the set %s.", result.n_files,
-                        label_folder(folder), project);
-        print_clear_text(&result);
-        if (cli->options.stores_secrets)
-                code = store_secrets(cli, &result);
-        else if (!cli->options.keeps_secrets)
-                code = report_unchecked_secrets(&former, &result);
-        if (code == EXIT_OK)
-                print_advice(cli, folder, &result);
-        return code;
+        return finish(cli, &request, folder, &result);
 }
 
 static int run(Cli *cli) {
@@ -240,6 +348,8 @@ static int check(const Options *options, Diag *diag) {
         for (size_t i = 0; i < options->vars.n_items; i++)
                 if (!strchr(options->vars.items[i], '='))
                         return diag_set(diag, -EINVAL, "--var: write NAME=VALUE");
+        if (options->spread && !STREQ_ANY(options->spread, "", "true", "false"))
+                return diag_set(diag, -EINVAL, "--spread takes no value but true or false");
         return 0;
 }
 
@@ -248,6 +358,10 @@ static const Flag rows[] = {
           .metavar = "SERVICE=HOST",
           .help = "Let the entry serve this service; SERVICE:PORT chooses its port",
           FLAG_SETS(domains) },
+        { .name = "spread",
+          .help = "Run the services and their replicas on several machines; later imports keep this, until --spread=false",
+          .offset = offsetof(Options, spread),
+          .kind = FLAG_OPTIONAL },
         { .name = "store-secrets",
           .help = "Store the passwords in the cluster, and compare those that it has",
           FLAG_SETS(stores_secrets) },
@@ -296,7 +410,7 @@ static const Flag rows[] = {
 
 const Command cmd_import = {
         .name = "import",
-        .usage = "[--domain=SERVICE=HOST] [--store-secrets] FILE... FOLDER",
+        .usage = "[--domain=SERVICE=HOST] [--store-secrets] [--spread] FILE... FOLDER",
         .summary = "Turn a Compose file into a folder of units",
         .description = "Reads FILE as Docker Compose does, with .env and an override file, and\n"
                        "writes Quadlet files to FOLDER, for 'fleetctl apply'. Further files\n"
@@ -308,7 +422,8 @@ const Command cmd_import = {
                        "See docs/guides/compose.md.\n",
         .examples = { { "Write the folder wiki", "compose.yaml wiki" },
                       { "Also store the passwords, and serve web with HTTPS",
-                        "--store-secrets --domain=web=wiki.example.com . wiki" } },
+                        "--store-secrets --domain=web=wiki.example.com . wiki" },
+                      { "Run its replicas on several machines", "--spread compose.yaml wiki" } },
         .flags = FLAG_TABLE(rows),
         TAKES(COMMAND_ARGS_PATHS, 2, COMMAND_ARGS_ANY,
               "Name a Compose file, and the folder to write", EXIT_USAGE),

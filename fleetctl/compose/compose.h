@@ -9,6 +9,8 @@
 
 /* The first line of each unit and of fleet.set. A later import recognises its own files by it. */
 #define COMPOSE_HEADER "# Written by fleetctl import."
+/* The second line of fleet.set after --spread. */
+#define COMPOSE_SPREAD "# It is spread over machines."
 /* The subfolder for the files that containers mount. */
 #define COMPOSE_ATTACHED "attached"
 
@@ -35,12 +37,20 @@ typedef struct ComposeSystem {
 /* The containers of an earlier import, without their suffix. Zeroed if there was none. */
 typedef struct ComposeFormer {
         StrList names;
-        const char
-                *placed_with; /* the one of `names` that the others have in MachineOf=, or NULL */
-        StrList mounts;       /* the lines of that one with a writable Volume= */
-        StrList secrets;      /* the names in Secret= */
+        StrList leaders; /* those of `names` that have no MachineOf= */
+        StrList ties;    /* for each other one: its name, a space, and the name in its MachineOf= */
+        StrList mounts;  /* the lines of the leaders with a writable Volume= */
+        StrList secrets; /* the names in Secret= */
+        bool is_spread;
         char id[COMPOSE_ID_DIGITS + 1];
 } ComposeFormer;
+
+/* Where the containers run. */
+typedef enum ComposeLayout {
+        COMPOSE_TOGETHER,
+        COMPOSE_TOGETHER_SINGLY, /* the same, but replicas are no fault: each service has one */
+        COMPOSE_SPREAD_OUT,
+} ComposeLayout;
 
 /* What to translate. Everything is borrowed. */
 typedef struct ComposeRequest {
@@ -49,6 +59,7 @@ typedef struct ComposeRequest {
         const Options *options;
         const ComposeSystem *system;
         ComposeFormer former;
+        ComposeLayout layout;
 } ComposeRequest;
 
 /* A file of the folder, or a secret. Owns its members. */
@@ -93,8 +104,8 @@ void compose_former_done(ComposeFormer *former);
 /* Append the paths within `folder` that compose_write() would change or remove. */
 void compose_find_overwritten(const char *folder, const ComposeResult *result, StrList *ret_paths);
 
-/* Append a fault for each volume, path or secret that the result exchanges for a new one, and for
- * the folder's domains if the result has none. */
+/* Append a fault for each volume, path or secret that the result exchanges for a new one, for
+ * drop-ins that would lose their unit, and for the folder's domains if the result has none. */
 void compose_check_losses(const char *folder, const ComposeResult *result, StrList *ret_faults);
 
 /* Create the folder if necessary, put the files into it, and remove what is left of an earlier import.

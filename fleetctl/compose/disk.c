@@ -69,9 +69,31 @@ static void read_id_and_secrets(const char *text, ComposeFormer *former) {
         }
 }
 
+static bool is_spread(const char *folder) {
+        _cleanup_(freep) char *path = source_join(folder, "fleet.set"), *text = NULL;
+
+        return real_read(path, &text, NULL) == 0 && strstr(text, "\n" COMPOSE_SPREAD);
+}
+
+static void read_placement(const char *name, char *text, ComposeFormer *former) {
+        static const char start[] = "\nMachineOf=";
+        const char *line = strstr(text, start), *end = line ? strstr(line, ".container") : NULL;
+
+        if (end) {
+                line += strlen(start);
+                xstrlist_addf(&former->ties, "%s %.*s", name, (int)(end - line), line);
+                return;
+        }
+        xstrlist_add(&former->leaders, name);
+        while ((line = strsep(&text, "\r\n")))
+                if (begins_with(line, "Volume=") && !strstr(line, ":ro"))
+                        xstrlist_add(&former->mounts, line);
+}
+
 void compose_read_former(const char *folder, ComposeFormer *ret_former) {
         _cleanup_(strlist_done) StrList entries = { 0 };
 
+        ret_former->is_spread = is_spread(folder);
         (void)real_list(folder, &entries);
         FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
                 _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
@@ -82,17 +104,14 @@ void compose_read_former(const char *folder, ComposeFormer *ret_former) {
                 (*name)[strlen(*name) - strlen(".container")] = '\0';
                 xstrlist_add(&ret_former->names, *name);
                 read_id_and_secrets(text, ret_former);
-                if (ret_former->placed_with || strstr(text, "\nMachineOf="))
-                        continue;
-                ret_former->placed_with = ret_former->names.items[ret_former->names.n_items - 1];
-                for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
-                        if (begins_with(line, "Volume=") && !strstr(line, ":ro"))
-                                xstrlist_add(&ret_former->mounts, line);
+                read_placement(*name, text, ret_former);
         }
 }
 
 void compose_former_done(ComposeFormer *former) {
         strlist_done(&former->names);
+        strlist_done(&former->leaders);
+        strlist_done(&former->ties);
         strlist_done(&former->mounts);
         strlist_done(&former->secrets);
         *former = (ComposeFormer){ 0 };
@@ -166,6 +185,9 @@ static void list_uses(const StoredOption *option, const StrList *units, StrList 
 
                         at += strlen(option->start);
                         n_bytes = strcspn(at, option->separator);
+                        if (n_bytes >= strcspn(at, "\n") && *at == '/')
+                                xstrlist_addf(ret_uses, "(%1$.*2$s of each replica):%1$.*2$s", at,
+                                              (int)strcspn(at, "\r\n"));
                         if (n_bytes >= strcspn(at, "\n"))
                                 continue;
                         n_bytes += 1 + strcspn(at + n_bytes + 1, option->ends);
@@ -206,6 +228,28 @@ static void check_exchanges(const char *folder, const StoredOption *option,
         }
 }
 
+/* --spread and replicas change the name of a file, and its drop-ins would no longer count. */
+static void check_drop_ins(const char *folder, const char *entry, const ComposeResult *result,
+                           StrList *ret_faults) {
+        static const char *const suffixes[][2] = { { "@.container", ".container" },
+                                                   { ".container", "@.container" },
+                                                   { ".span.network", ".network" },
+                                                   { ".network", ".span.network" } };
+
+        for (size_t i = 0; i < ELEMENTSOF(suffixes); i++) {
+                const char *at = strstr(entry, suffixes[i][0]);
+                _cleanup_(freep) char *next = NULL, *path = NULL;
+
+                if (!at || !streq(at + strlen(suffixes[i][0]), ".d"))
+                        continue;
+                next = xformat("%.*s%s", (int)(at - entry), entry, suffixes[i][1]);
+                path = source_join(folder, entry);
+                if (compose_item_find(result->files, result->n_files, next))
+                        faults_add(ret_faults, path, "its unit becomes %1$s: rename it to %1$s.d",
+                                   next);
+        }
+}
+
 void compose_check_losses(const char *folder, const ComposeResult *result, StrList *ret_faults) {
         _cleanup_(strlist_done) StrList entries = { 0 }, old_units = { 0 }, new_units = { 0 };
         bool has_domain = false;
@@ -220,6 +264,7 @@ void compose_check_losses(const char *folder, const ComposeResult *result, StrLi
         FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
                 _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
 
+                check_drop_ins(folder, *name, result, ret_faults);
                 if (quadlet_kind(*name) != QUADLET_CONTAINER || real_read(path, &text, NULL) < 0 ||
                     !begins_with(text, COMPOSE_HEADER))
                         continue;

@@ -117,8 +117,7 @@ void mounts_survey(Container *container) {
                         node_fault(container->document, NULL,
                                    "more than %d mounted paths, the most that fleet imports",
                                    DOCUMENT_MAX_ENTRIES);
-                else if (streq(mount->type, "bind") && *mount->source != '/' &&
-                         !mount->is_read_only)
+                else if (streq(mount->type, "bind") && !mount->is_read_only)
                         xstrlist_add_once(written, mount->source);
         }
 }
@@ -195,6 +194,16 @@ static void translate_volume(Container *container, const Mount *mount) {
         Node *volume;
 
         container->has_data = true;
+        /* Each replica has its own, which ImageVolumes= names. */
+        if (!*mount->source && container->n_replicas > 1) {
+                container_add(container, IN_CONTAINER, "Volume=%s",
+                              quote_bare(container->document, mount->node, mount->target));
+                if (mount->is_read_only || *mount->options)
+                        node_fault(
+                                container->document, mount->node,
+                                "with replicas, an anonymous volume has no options: remove them");
+                return;
+        }
         if (!*mount->source) {
                 paths_add_volume(container, mount,
                                  add_volume_file(project, name_anonymous(container, mount), NULL));
@@ -206,8 +215,11 @@ static void translate_volume(Container *container, const Mount *mount) {
         external = project_external_name(project, volume);
         paths_add_volume(container, mount,
                          external ?: add_volume_file(project, volume->key, volume));
+        placement_share(container, document_format(container->document, "the volume %s",
+                                                   external ?: volume->key));
         if (!external)
                 return;
+        placement_need_home(container, external);
         /* Compose refuses to start without it, whereas podman would make an empty one. */
         container_add(container, IN_SERVICE,
                       "ExecStartPre=podman volume inspect --format={{.Name}} %s", external);
@@ -243,6 +255,6 @@ void mounts_translate(Container *container) {
                         translate_tmpfs(container, mount);
         }
         /* These get the names of anonymous volumes, so listing one later keeps its data. */
-        container_add(container, IN_FLEET, "ImageVolumes=%s_%s", container->project->name,
-                      container->node->key);
+        container_add(container, IN_FLEET, "ImageVolumes=%s_%s%s", container->project->name,
+                      container->node->key, container->n_replicas > 1 ? "_%i" : "");
 }

@@ -4,6 +4,9 @@
 
 #include "fleetctl/compose/project.h"
 
+static const char fixed_address_advice[] =
+        "in a network that spans machines, fleet chooses the addresses, and has only IPv4: remove this, and use the services' names";
+
 static void add_option(Project *project, Node *node, const char *option, StrList *lines) {
         const char *value = secrets_bare_text(project, node);
 
@@ -30,28 +33,49 @@ static void add_addresses(Project *project, const Node *network, StrList *lines)
                 xstrlist_add(lines, "IPv6=true");
 }
 
+static void refuse_addresses(Document *document, const Node *network) {
+        Node *ipv6 = node_get(network, "enable_ipv6");
+
+        node_refuse(document, node_get(network, "ipam"), fixed_address_advice);
+        if (node_boolean(document, ipv6, false))
+                node_refuse(document, ipv6, fixed_address_advice);
+}
+
+/* Does the network of this key span machines? */
+static bool spans(const Project *project, const char *key) {
+        const Node *network = node_find(node_find(project->document->root, "networks"), key);
+        Node *driver = node_find(network, "driver"), *external = node_find(network, "external");
+
+        return project->is_spread && !(driver && STREQ_ANY(driver->text, "macvlan", "ipvlan")) &&
+               !(external &&
+                 (external->kind == NODE_MAP || node_boolean(project->document, external, false)));
+}
+
 static bool is_default(Document *document, Node *option) {
         return STREQ_ANY(option->key, "com.docker.network.bridge.enable_icc",
                          "com.docker.network.bridge.enable_ip_masquerade") &&
                node_boolean(document, option, true);
 }
 
-static void add_driver(Project *project, const Node *network, StrList *lines) {
+static void add_driver(Project *project, const Node *network, bool is_spanning, StrList *lines) {
         Document *document = project->document;
         const char *driver = node_text(document, node_get(network, "driver")) ?: "bridge";
 
-        /* Unlike Docker, podman lets bridges reach each other by default. */
-        if (STREQ_ANY(driver, "bridge", "default", ""))
-                xstrlist_add(lines, "Options=isolate=true");
-        else if (STREQ_ANY(driver, "macvlan", "ipvlan"))
+        if (STREQ_ANY(driver, "macvlan", "ipvlan"))
                 xstrlist_addf(lines, "Driver=%s", driver);
-        else
+        else if (!STREQ_ANY(driver, "bridge", "default", "") &&
+                 !(is_spanning && streq(driver, "overlay")))
                 node_refuse(
                         document, node_get(network, "driver"),
-                        "podman has bridge, macvlan and ipvlan, and no networks of Swarm: remove the driver, since the project runs on one machine");
+                        "fleet has bridge, macvlan and ipvlan, and with --spread overlay: remove the driver");
+        else if (!is_spanning) /* unlike Docker, podman lets bridges reach each other by default */
+                xstrlist_add(lines, "Options=isolate=true");
 
         FOREACH_CHILD (option, node_entries(document, node_get(network, "driver_opts"))) {
-                if (streq(option->key, "parent"))
+                if (is_spanning &&
+                    STREQ_ANY(option->key, "com.docker.network.driver.mtu", "encrypted"))
+                        node_ignore(document, option, "the network between machines sets this");
+                else if (streq(option->key, "parent"))
                         add_option(project, option, "Options=parent", lines);
                 else if (STREQ_ANY(option->key, "macvlan_mode", "ipvlan_mode"))
                         add_option(project, option, "Options=mode", lines);
@@ -70,9 +94,13 @@ static void add_driver(Project *project, const Node *network, StrList *lines) {
 static const char *use_network(Project *project, const char *key, const Node *place,
                                bool is_implied) {
         Document *document = project->document;
-        const char *file = document_format(document, "%s-%s.network", project->name, key),
-                   *external;
+        const bool is_spanning = spans(project, key);
+        /* podman never changes a network, so one that spans machines has other names. */
+        const char *suffix = is_spanning ? ".span" : "", *external;
+        const char *file = document_format(document, "%s-%s%s.network", project->name, key, suffix);
+        const char *name = document_format(document, "%s_%s", project->name, key);
         _cleanup_(strlist_done) StrList lines = { 0 };
+        char span_line[] = "Span=true";
         Node *network = NULL;
 
         if (compose_item_find(document->result->files, document->result->n_files, file))
@@ -90,18 +118,21 @@ static const char *use_network(Project *project, const char *key, const Node *pl
                         return external;
                 }
         }
-        xstrlist_addf(&lines, "NetworkName=%s_%s", project->name, key);
-        if (!streq_optional(node_text(document, node_get(network, "name")),
-                            strchr(lines.items[0], '=') + 1))
+        xstrlist_addf(&lines, "NetworkName=%s%s", name, suffix);
+        if (!streq_optional(node_text(document, node_get(network, "name")), name))
                 node_ignore(document, node_get(network, "name"),
                             "a network is named after its set; make it external to share it");
         node_ignore(document, node_get(network, "attachable"), NULL);
-        add_driver(project, network, &lines);
+        add_driver(project, network, is_spanning, &lines);
         if (node_boolean(document, node_get(network, "internal"), false))
                 xstrlist_add(&lines, "Internal=true");
-        add_addresses(project, network, &lines);
+        if (is_spanning)
+                refuse_addresses(document, network);
+        else
+                add_addresses(project, network, &lines);
         settings_add_labels(project, node_get(network, "labels"), &lines);
-        project_add_unit(project, file, &(const char *){ "Network" }, &lines, 1);
+        project_add_unit(project, file, (const char *const[]){ "Network", "X-Fleet" },
+                         (StrList[]){ lines, { &(char *){ span_line }, 1 } }, 1 + is_spanning);
         return file;
 }
 
@@ -119,6 +150,19 @@ static void add_setting(Document *document, const Node *place, const char *key, 
                 xstrlist_add_once(settings, document_format(document, "%s=%s", key, value));
 }
 
+/* `own` is as `entry` below. */
+static void check_spanning(const Container *container, const Node *own) {
+        static const char *const keys[] = { "ipv4_address", "ipv6_address", "mac_address" };
+        Document *document = container->document;
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                node_refuse(document, node_get(own, keys[i]), fixed_address_advice);
+        node_refuse(document, node_get(container->node, "mac_address"), fixed_address_advice);
+        node_refuse(
+                document, node_get(container->node, "dns"),
+                "across machines, fleet's resolver has the services' names, and asks the machine's servers for others: remove this");
+}
+
 /* `entry` has the container's settings for this network, or is NULL. */
 static void join_network(Container *container, const char *key, Node *entry) {
         Document *document = container->document;
@@ -128,6 +172,10 @@ static void join_network(Container *container, const char *key, Node *entry) {
         _cleanup_(strlist_done) StrList settings = { 0 };
         _cleanup_(freep) char *joined = NULL;
 
+        if (spans(container->project, key))
+                check_spanning(container, own);
+        else
+                placement_need_home(container, document_format(document, "the network %s", key));
         add_setting(document, place, "alias", container->node->key, &settings);
         for (size_t i = 0; i < container->aliases.n_items; i++)
                 add_setting(document, place, "alias", container->aliases.items[i], &settings);
@@ -184,7 +232,9 @@ void networks_translate(Container *container) {
                 join_network(container, "default", NULL);
         FOREACH_CHILD (entry, networks)
                 join_network(container, entry->key, entry);
-        if (!container->joined && !streq(mode, "host"))
+        if (streq(mode, "host")) /* it reaches the others at their published ports */
+                placement_need_home(container, "network_mode");
+        else if (!container->joined)
                 allow_low_ports(container);
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The order in which containers start, and the machine that they share. */
+/* The order in which containers start. */
 
 #include "fleetctl/compose/project.h"
+#include "lib/unit/options/wait-for.h"
 
 /* Lets the container start after the service `name`, and returns that; NULL if it is not imported. */
 static Container *follow(Container *container, const Node *place, const char *name,
@@ -10,9 +11,10 @@ static Container *follow(Container *container, const Node *place, const char *na
         Project *project = container->project;
         Container *other = project_find(project, name);
 
-        if (other)
+        if (other) {
                 container->follows[other - project->containers] = true;
-        else if (!is_required)
+                container->needs[other - project->containers] |= is_required;
+        } else if (!is_required)
                 node_note(container->document, place, "left out, since %s is not imported", name);
         else if (!node_find(container->document->root, "include"))
                 node_fault(
@@ -41,7 +43,7 @@ static void read_dependency(Container *container, Node *entry) {
         } else if (streq(condition, "service_healthy")) {
                 other->is_awaited = true;
                 /* After= also ends when the other one fails. Requires= would stop this one with it. */
-                if (is_required)
+                if (is_required && !container->project->is_spread)
                         container_add(container, IN_SERVICE,
                                       "ExecStartPre=systemctl is-active --quiet %s.service",
                                       other->name);
@@ -74,6 +76,10 @@ static void read_relations(Container *container) {
                 read_link(container, link);
         if (begins_with(node_text(document, mode) ?: "", "service:"))
                 joined = follow(container, mode, mode->text + strlen("service:"), true);
+        if (joined && joined->n_replicas > 1)
+                node_fault(document, mode,
+                           "%s has replicas, and a container can join only one: remove them",
+                           joined->node->key);
         /* After a crash, podman does not replace a container that another one has joined. */
         if (joined)
                 container_add(joined, IN_SERVICE,
@@ -100,48 +106,42 @@ void order_translate(Project *project) {
                                 project->document, all[i].node,
                                 "it depends on itself, through depends_on, links or network_mode: break the circle");
                 for (size_t k = 0; k < n; k++)
-                        if (all[i].follows[k])
+                        if (all[i].follows[k] && all[k].n_replicas == 1)
                                 container_add(&all[i], IN_UNIT, "After=%s.service", all[k].name);
                 strlist_sort(&all[i].lines[IN_UNIT]);
         }
 }
 
-/* Does it have data that the earlier choice had, as after a change of its name? */
-static bool takes_over_data(const Container *container, const ComposeFormer *former) {
-        FOREACH_IN_ARRAY (char *, line, former->mounts.items, former->mounts.n_items)
-                if (strlist_has(&container->lines[IN_CONTAINER], *line))
-                        return container->has_data;
-        return false;
-}
+/* A job does not run again at a boot, so what it needs is awaited in its place. */
+static void list_awaited(const Container *container, bool *is_awaited) {
+        const Project *project = container->project;
 
-/* The others are placed with a container that starts first, and if possible is no job and has data. A
- * new unit would not know on which machine the data is. So an earlier choice stays, also under a new
- * name; and if it is gone, a container that already has data takes its place. */
-static int rank(const Container *container) {
-        const ComposeFormer *former = &container->document->request->former;
-        const bool is_first = !memchr(container->follows, true, sizeof(container->follows));
-        const int fitness = 4 * is_first + 2 * !container->is_job + container->has_data;
-
-        if (container->joined)
-                return fitness;
-        if (streq_optional(container->name, former->placed_with))
-                return 24;
-        if (strlist_has(&former->names, container->name))
-                return 8 * container->has_data + fitness;
-        return 16 * takes_over_data(container, former) + fitness;
-}
-
-void order_tie(Project *project) {
-        Container *best = project->containers;
-
-        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)
-                if ((rank(container) - rank(best) ?: strcmp(best->name, container->name)) > 0)
-                        best = container;
-        FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
-                if (container != best)
-                        container_add(container, IN_FLEET, "MachineOf=%s.container", best->name);
-                /* It chooses the machine for all, so it must return to their data, too. */
-                if (container->has_data && !best->has_data)
-                        container_add(best, IN_FLEET, "Data=local");
+        for (size_t i = 0; i < project->n_containers; i++) {
+                if (!container->needs[i] || is_awaited[i])
+                        continue;
+                is_awaited[i] = true;
+                if (project->containers[i].is_job)
+                        list_awaited(&project->containers[i], is_awaited);
         }
+}
+
+void order_add_waits(Container *container) {
+        const Project *project = container->project;
+        _cleanup_(strlist_done) StrList files = { 0 };
+        bool is_awaited[PROJECT_MAX_SERVICES] = { 0 };
+
+        if (!project->is_spread)
+                return;
+        list_awaited(container, is_awaited);
+        for (size_t i = 0; i < project->n_containers; i++)
+                if (is_awaited[i])
+                        xstrlist_add(&files, container_file(&project->containers[i]));
+        if (files.n_items > WAIT_FOR_MAX)
+                node_fault(
+                        container->document, container->node,
+                        "across machines, a service can wait for %d others: remove from depends_on those that it needs only through others",
+                        WAIT_FOR_MAX);
+        strlist_sort(&files);
+        FOREACH_IN_ARRAY (char *, file, files.items, files.n_items)
+                container_add(container, IN_FLEET, "WaitFor=%s", *file);
 }

@@ -43,6 +43,11 @@ void container_add(Container *container, Section section, const char *format, ..
                 xstrlist_add_once(&container->lines[section], line);
 }
 
+const char *container_file(const Container *container) {
+        return document_format(container->document, "%s%s.container", container->name,
+                               container->n_replicas > 1 ? "@" : "");
+}
+
 void container_scan(Container *container, const char *text) {
         container->uses_names |= strstr(text, "." ENDPOINT_DOMAIN) != NULL;
 }

@@ -25,8 +25,7 @@ const char *paths_simplify(Document *document, const char *path) {
         return document_format(document, "%s", *joined ? joined : ".");
 }
 
-/* Both are simplified. */
-static bool is_within(const char *path, const char *folder) {
+bool paths_is_within(const char *path, const char *folder) {
         return streq(folder, ".") ||
                (begins_with(path, folder) && strchr("/", path[strlen(folder)]));
 }
@@ -36,7 +35,7 @@ static const char *relocate(Document *document, const char *folder, const char *
         char *copy = document_format(document, "%s%s", *path == '~' ? "_home" : "",
                                      path + (*path == '~'));
 
-        for (char *c = copy; is_within(c, ".."); c += c[2] ? 3 : 2)
+        for (char *c = copy; paths_is_within(c, ".."); c += c[2] ? 3 : 2)
                 c[0] = c[1] = '_';
         return streq(path, ".") ? folder : document_format(document, "%s/%s", folder, copy);
 }
@@ -48,7 +47,7 @@ static size_t match_flag(Project *project, const StrList *values, const char *pa
         FOREACH_IN_ARRAY (char *, value, values->items, values->n_items) {
                 const char *folder = paths_simplify(project->document, *value);
 
-                if (!is_within(path, folder))
+                if (!paths_is_within(path, folder))
                         continue;
                 xstrlist_add_once(&project->used_paths, *value);
                 if (strlen(folder) > n_longest)
@@ -90,7 +89,17 @@ static bool is_of_system(const char *path) {
                                               "/run", "/sys", "/var/run" };
 
         for (size_t i = 0; i < ELEMENTSOF(places); i++)
-                if (is_within(path, places[i]))
+                if (paths_is_within(path, places[i]))
+                        return true;
+        return false;
+}
+
+/* Does any container write to this path, to a folder around it, or to something in it? */
+static bool is_written(const Project *project, const char *path) {
+        FOREACH_IN_ARRAY (char *, other, project->written_paths.items,
+                          project->written_paths.n_items)
+                if ((*path == '/') == (**other == '/') &&
+                    (paths_is_within(path, *other) || paths_is_within(*other, path)))
                         return true;
         return false;
 }
@@ -100,8 +109,13 @@ static void mount_from_machine(Container *container, const Mount *mount, const c
         Document *document = container->document;
 
         paths_add_volume(container, mount, path);
+        /* A socket in /run, or a folder of media that others fill, is not on every machine. */
+        if (is_of_system(path) ? !mount->is_read_only
+                               : !is_written(container->project, mount->source))
+                placement_need_home(container, path);
         if (is_of_system(path))
                 return;
+        placement_share(container, path);
         /* Docker creates a missing folder, and podman does not. "-", since the path may be a file. */
         if (!must_exist)
                 container_add(container, IN_SERVICE, "ExecStartPre=-mkdir -p %s",
@@ -242,15 +256,6 @@ static void attach_folder(Container *container, const Mount *mount, const StrLis
 }
 
 /* --- configuration or data? --- */
-
-/* Does any container write to this path, to a folder around it, or to something in it? */
-static bool is_written(const Project *project, const char *path) {
-        FOREACH_IN_ARRAY (char *, other, project->written_paths.items,
-                          project->written_paths.n_items)
-                if (is_within(path, *other) || is_within(*other, path))
-                        return true;
-        return false;
-}
 
 static void ask_for_choice(Container *container, const Mount *mount) {
         node_fault(

@@ -165,74 +165,99 @@ static void refuse_middlewares(const Container *container) {
 /* An update then waits for the port to listen. Of several ports, some may be meant to stay closed, such
  * as a debugger's; and Port= would offer one that is not published to all to the other projects. */
 static void declare_only_port(Container *container, const Mapping *port) {
-        const char *unit = document_format(container->document, "%s.container", container->name);
-
         if (*port->published && !strchr(port->target, '-') &&
             STREQ_ANY(port->address, "", "0.0.0.0") && !container->is_job &&
-            endpoint_labels(unit, &(EndpointLabels){ 0 }))
+            endpoint_labels(container_file(container), &(EndpointLabels){ 0 }))
                 container_add(container, IN_FLEET, "Port=%s", port->target);
 }
 
-static void declare_http_port(Container *container, const StrList *chosen,
-                              const StrList *possible) {
-        const StrList *http = chosen->n_items > 0 ? chosen : possible;
+/* Returns the port of the domains, or NULL. `chosen` has those that the flags name. */
+static const char *find_http_port(Container *container, StrList *chosen) {
+        Document *document = container->document;
+        _cleanup_(strlist_done) StrList possible = { 0 };
+        const StrList *http;
+        Mapping port;
 
-        refuse_middlewares(container);
+        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "ports"), NODE_LIST))
+                if (read_mapping(document, node, &port) && may_be_http(&port))
+                        xstrlist_add_once(
+                                chosen->n_items == 0 && STREQ_ANY("80", port.published, port.target)
+                                        ? chosen
+                                        : &possible,
+                                port.target);
+        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "expose"), NODE_LIST))
+                if (read_mapping(document, node, &port) && may_be_http(&port))
+                        xstrlist_add_once(&possible, port.target);
+
+        http = chosen->n_items > 0 ? chosen : &possible;
         if (http->n_items == 1)
-                container_add(container, IN_FLEET, "Port=http:%s", http->items[0]);
-        else if (chosen->n_items > 1)
+                return document_format(document, "%s", http->items[0]);
+        if (chosen->n_items > 1)
                 node_fault(
-                        container->document, container->node,
+                        document, container->node,
                         "--domain names the ports %s and %s, but the import gives all domains of a service one port: choose one",
                         chosen->items[0], chosen->items[1]);
         else
                 node_fault(
-                        container->document, container->node,
+                        document, container->node,
                         "say which one of the container's ports serves HTTP: --domain=%s:PORT=HOST",
                         container->node->key);
+        return NULL;
+}
+
+/* Returns whether the port is published. `http` is the port of the domains, or NULL. */
+static bool translate_port(Container *container, Node *node, const Mapping *port,
+                           const char *http) {
+        Document *document = container->document;
+        const char *mode = node_text(document, node_get(container->node, "network_mode"));
+        const bool has_replicas = container->n_replicas > 1;
+
+        if (streq(port->published, "53") && STREQ_ANY(port->address, "", "0.0.0.0"))
+                node_fault(
+                        document, node,
+                        "podman's own DNS server needs port 53 of its bridges: publish it on one address of the machine, as in 192.0.2.1:53:53");
+        if (http && (STREQ_ANY(port->published, "80", "443") ||
+                     (has_replicas && streq(port->target, http) && !*port->protocol))) {
+                node_ignore(document, node, "the entry serves this port, because of --domain");
+        } else if (container->joined || STREQ_ANY(mode, "host", "none")) {
+                node_ignore(document, node,
+                            "with this network_mode, a container publishes no ports");
+        } else if (has_replicas && *port->published) {
+                node_fault(
+                        document, node,
+                        "replicas have no common address at which to publish this port: remove it, or serve it with --domain=%s:%s=HOST",
+                        container->node->key, port->target);
+        } else {
+                publish(container, port);
+                if (*port->published)
+                        placement_need_home(container, "its ports");
+                return true;
+        }
+        return false;
 }
 
 void ports_translate(Container *container) {
         Document *document = container->document;
-        _cleanup_(strlist_done) StrList chosen = { 0 }, possible = { 0 };
+        _cleanup_(strlist_done) StrList chosen = { 0 };
         const bool has_domain = add_domains(container, &chosen);
-        const char *mode = node_text(document, node_get(container->node, "network_mode"));
+        const char *http = has_domain ? find_http_port(container, &chosen) : NULL;
         Mapping port, last_tcp = { 0 };
         unsigned n_tcp = 0;
 
-        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "ports"), NODE_LIST)) {
-                if (!read_mapping(document, node, &port))
-                        continue;
-                if (may_be_http(&port))
-                        xstrlist_add_once(
-                                chosen.n_items == 0 && STREQ_ANY("80", port.published, port.target)
-                                        ? &chosen
-                                        : &possible,
-                                port.target);
-                if (streq(port.published, "53") && STREQ_ANY(port.address, "", "0.0.0.0"))
-                        node_fault(
-                                document, node,
-                                "podman's own DNS server needs port 53 of its bridges: publish it on one address of the machine, as in 192.0.2.1:53:53");
-                if (has_domain && STREQ_ANY(port.published, "80", "443"))
-                        node_ignore(document, node,
-                                    "the entry serves this port, because of --domain");
-                else if (container->joined || STREQ_ANY(mode, "host", "none"))
-                        node_ignore(document, node,
-                                    "with this network_mode, a container publishes no ports");
-                else {
-                        publish(container, &port);
-                        if (!*port.protocol) {
-                                last_tcp = port;
-                                n_tcp++;
-                        }
+        FOREACH_CHILD (node, node_expect(document, node_get(container->node, "ports"), NODE_LIST))
+                if (!node->is_skipped && read_mapping(document, node, &port) &&
+                    translate_port(container, node, &port, http) && !*port.protocol) {
+                        last_tcp = port;
+                        n_tcp++;
                 }
-        }
         /* Containers in one network reach all of each other's ports, so expose only documents them. */
         FOREACH_CHILD (node, node_expect(document, node_get(container->node, "expose"), NODE_LIST))
-                if (read_mapping(document, node, &port) && may_be_http(&port))
-                        xstrlist_add_once(&possible, port.target);
+                if (!node->is_skipped)
+                        (void)read_mapping(document, node, &port);
         if (has_domain)
-                declare_http_port(container, &chosen, &possible);
-        else if (n_tcp == 1)
+                refuse_middlewares(container);
+        if (http)
+                container_add(container, IN_FLEET, "Port=http:%s", http);
+        else if (!has_domain && n_tcp == 1)
                 declare_only_port(container, &last_tcp);
 }

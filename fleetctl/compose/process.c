@@ -336,6 +336,9 @@ void process_translate_supervision(Container *container) {
         translate_health(container);
         if (container->is_job)
                 container_add(container, IN_SERVICE, "Type=oneshot");
+        if (container->is_job && container->n_replicas > 1)
+                node_fault(container->document, container->node,
+                           "it is a job, which runs once: remove its replicas");
         translate_restart(container);
         if (grace) {
                 container_add(container, IN_CONTAINER, "StopTimeout=%u", grace_s);

@@ -4,6 +4,7 @@
 
 #include "fleetctl/compose/project.h"
 #include "fleetctl/folder/images.h"
+#include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/project-id.h"
 
 static const char flatten_advice[] =
@@ -15,6 +16,7 @@ static void project_done(Project *project) {
                         strlist_done(&container->lines[section]);
                 strlist_done(&container->aliases);
                 strlist_done(&container->dns_names);
+                strlist_done(&container->places);
         }
         free(project->containers);
         free(project->passwords);
@@ -40,11 +42,8 @@ static bool is_profile_active(Project *project, const char *profile) {
 /* Returns why the service is left out, or NULL. Adds those of its profiles that a flag names. */
 static const char *find_exclusion(Project *project, Node *service, StrList *ret_profiles) {
         Document *document = project->document;
-        Node *replicas = node_get(node_get(service, "deploy"), "replicas"),
-             *scale = node_get(service, "scale");
         const char *profile = NULL;
         bool is_active = false;
-        unsigned n_copies;
 
         FOREACH_CHILD (node, node_expect(document, node_get(service, "profiles"), NODE_LIST)) {
                 profile = node_text(document, node) ?: "";
@@ -56,16 +55,25 @@ static const char *find_exclusion(Project *project, Node *service, StrList *ret_
                 return "--without names it";
         if (profile && !is_active)
                 return document_format(document, "it needs --profile=%s", profile);
-
-        n_copies = node_count(document, scale ?: replicas, 1);
-        if (n_copies > 1)
-                node_refuse(
-                        document, scale ?: replicas,
-                        "a service becomes one container: remove this, and afterwards make its file a template with Instances=");
-        return n_copies == 0 ? "it has no replicas" : NULL;
+        return NULL;
 }
 
-static void add_container(Project *project, Node *service) {
+static unsigned count_replicas(Project *project, const Node *service) {
+        Document *document = project->document;
+        Node *replicas = node_get(node_get(service, "deploy"), "replicas"),
+             *node = node_get(service, "scale") ?: replicas;
+        const unsigned n = node_count(document, node, 1);
+
+        if (n > 1 && document->request->layout == COMPOSE_TOGETHER)
+                node_refuse(
+                        document, node,
+                        "replicas need a network between the machines: run 'fleetctl network on', and import with --spread");
+        else if (n > INSTANCES_MAX)
+                node_fault(document, node, "a service has at most %d replicas", INSTANCES_MAX);
+        return n > 1 && !project->is_spread ? 1 : n;
+}
+
+static void add_container(Project *project, Node *service, unsigned n_replicas) {
         Document *document = project->document;
 
         if (project->n_containers == PROJECT_MAX_SERVICES) {
@@ -79,7 +87,8 @@ static void add_container(Project *project, Node *service) {
                 node_refuse(document, node_get(service, "extends"), flatten_advice);
                 *XARRAY_APPEND(project->containers, project->n_containers) = (Container){
                         project, document, service,
-                        document_format(document, "%s-%s", project->name, service->key)
+                        document_format(document, "%s-%s", project->name, service->key),
+                        .n_replicas = n_replicas
                 };
         }
 }
@@ -92,11 +101,12 @@ static void choose_services(Project *project) {
 
         FOREACH_CHILD (service, services) {
                 const char *exclusion = find_exclusion(project, service, &profiles);
+                const unsigned n_replicas = exclusion ? 0 : count_replicas(project, service);
 
-                if (exclusion)
-                        node_ignore(document, service, exclusion);
+                if (n_replicas == 0)
+                        node_ignore(document, service, exclusion ?: "it has no replicas");
                 else
-                        add_container(project, service);
+                        add_container(project, service, n_replicas);
         }
         FOREACH_IN_ARRAY (char *, name, options->without.items, options->without.n_items)
                 if (!node_find(services, *name))
@@ -166,17 +176,16 @@ static void add_files(Project *project) {
                                                             "X-Fleet" };
         _cleanup_(buf_done) Buf set = xbuf_make();
 
-        xbuf_printf(&set, COMPOSE_HEADER "\n%s\n", project->name);
+        xbuf_printf(&set, COMPOSE_HEADER "\n%s%s\n", project->is_spread ? COMPOSE_SPREAD "\n" : "",
+                    project->name);
         strlist_sort(&project->variables);
         for (size_t i = 0; i < project->variables.n_items; i++)
                 xbuf_printf(&set, "%s\n", project->variables.items[i]);
         project_add_file(project, "fleet.set", set.data, set.n_bytes);
 
         FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)
-                project_add_unit(
-                        project,
-                        document_format(project->document, "%s.container", container->name),
-                        headings, container->lines, _SECTION_MAX);
+                project_add_unit(project, container_file(container), headings, container->lines,
+                                 _SECTION_MAX);
 }
 
 /* By file, and then by the number of the line. */
@@ -189,6 +198,7 @@ static void translate(Project *project) {
 
         if (!document_load(document))
                 return;
+        project->is_spread = document->request->layout == COMPOSE_SPREAD_OUT;
         read_top_level(document);
         choose_services(project);
 
@@ -217,8 +227,9 @@ static void translate(Project *project) {
         FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers) {
                 networks_check_links(container);
                 networks_add_names(container);
+                order_add_waits(container);
         }
-        order_tie(project);
+        placement_translate(project);
         add_id(project);
         add_files(project);
 

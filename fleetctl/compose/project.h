@@ -26,7 +26,13 @@ typedef struct Container {
         StrList dns_names;                  /* owned; its names in any of its networks */
         Node *environment;                  /* a mapping, with the variables of env_file */
         bool follows[PROJECT_MAX_SERVICES]; /* by index: those that start before it */
+        bool needs[PROJECT_MAX_SERVICES];   /* by index: those of them that it names and requires */
         const struct Container *joined;     /* the one whose network namespace it shares, or NULL */
+        struct Container *leader;           /* one that outranks it in its group, or NULL */
+        StrList places;                     /* owned; the volumes and paths that others may share */
+        const char *why_tied;               /* what keeps its replicas on one machine, or NULL */
+        unsigned n_replicas;                /* with more than one, its file is a template */
+        bool needs_home;                    /* it depends on the address or files of one machine */
         bool is_job;                        /* it runs once for each request */
         bool is_awaited;                    /* another one waits for it to be healthy */
         bool has_data;
@@ -48,13 +54,14 @@ struct Project {
         Document *document;
         const Options *options;
         const char *name;
+        bool is_spread;
         Container *containers;
         size_t n_containers;
         Password *passwords; /* each value once */
         size_t n_passwords;
         StrList public_values; /* of the variables that --plain names */
         StrList variables;     /* "NAME=VALUE", for fleet.set */
-        StrList written_paths; /* relative paths that some container mounts writable */
+        StrList written_paths; /* paths that some container mounts writable */
         StrList used_paths;    /* values of --attach and --data that have matched a mount */
 };
 
@@ -63,6 +70,9 @@ struct Project {
 /* Add a line to a section, unless it is there. */
 void container_add(Container *container, Section section, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
+
+/* The name of its file. The document owns it. */
+const char *container_file(const Container *container);
 
 /* Note whether a text that the container gets mentions one of the cluster's names in DNS. */
 void container_scan(Container *container, const char *text);
@@ -194,8 +204,20 @@ void environment_translate(Container *container);
 /* Read depends_on, links and network_mode of all containers, and write their order. */
 void order_translate(Project *project);
 
-/* Keep all containers on one machine. Call it when their data is known. */
-void order_tie(Project *project);
+/* With --spread, write WaitFor=. Call it when the jobs are known. */
+void order_add_waits(Container *container);
+
+/* --- placement.c */
+
+/* Note a volume, as "the volume NAME", or a path that keeps all its users on one machine. The document
+ * owns the text. */
+void placement_share(Container *container, const char *place);
+
+/* Note that the container needs the project's own machine. `why` is a noun, owned by the document. */
+void placement_need_home(Container *container, const char *why);
+
+/* Write MachineOf= and Instances=. Call it after all are translated. */
+void placement_translate(Project *project);
 
 /* --- process.c */
 
@@ -263,6 +285,9 @@ void paths_add_volume(Container *container, const Mount *mount, const char *sour
 
 /* The path without ".", repeated or final slashes, and ".." except at its beginning. */
 const char *paths_simplify(Document *document, const char *path);
+
+/* Is `path` the folder, or in it? Both are simplified. */
+bool paths_is_within(const char *path, const char *folder);
 
 /* Write a bind mount: of a path of the machine, or of attached files. */
 void paths_translate(Container *container, const Mount *mount);

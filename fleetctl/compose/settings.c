@@ -44,6 +44,8 @@ static void skip_replaced(Document *document, Node *list) {
 }
 
 static void add_devices(Container *container, Node *node, const char *option) {
+        if (node->first)
+                placement_need_home(container, "its devices");
         skip_replaced(container->document, node);
         FOREACH_CHILD (item, node_expect(container->document, node, NODE_LIST))
                 if (!item->is_skipped)
@@ -124,6 +126,8 @@ static void add_hosts(Container *container, Node *node, const char *option) {
                                 node_refuse(document, entry, "write NAME=ADDRESS");
                                 continue;
                         }
+                        if (streq(address, "host-gateway"))
+                                placement_need_home(container, address);
                         address += *address == '[';
                         container_add(container, IN_CONTAINER, "%s=%s:%.*s", option,
                                       quote_bare(document, host, host->key),

@@ -79,6 +79,7 @@ typedef struct Options {
         StrList profiles, without;          /* profiles to enable, and services to leave out */
         StrList attached_paths, data_paths; /* what the project's mounted paths are */
         StrList secret_names, plain_names;  /* variables that are passwords, and that are none */
+        const char *spread;                 /* "", "true", "false", or NULL */
         bool stores_secrets, keeps_secrets;
 
         /* drain, rebalance, reboot */

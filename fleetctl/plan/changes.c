@@ -32,6 +32,7 @@ typedef struct Comparison {
         StrList *faults;               /* borrowed */
         size_t n_members;              /* units of the set in the cluster */
         size_t n_pruned;               /* units of the set that are pruned */
+        size_t n_strays;               /* those of them that only --prune destroys */
 } Comparison;
 
 __attribute__((format(printf, 2, 3))) static void add_fault(StrList *faults, const char *format,
@@ -299,12 +300,12 @@ size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, con
 static void consider_stray(Comparison *comparison, const Unit *unit) {
         const ChangesOptions *options = comparison->options;
         bool is_ours = is_member(options->set, unit);
-        bool is_pruned = (is_ours && options->prune != PRUNE_NONE) ||
-                         (options->gone && strlist_has(options->gone, unit->name));
+        bool is_gone = options->gone && strlist_has(options->gone, unit->name);
 
-        if (!is_pruned)
+        if (!is_gone && (!is_ours || options->prune == PRUNE_NONE))
                 return;
         comparison->n_pruned += is_ours;
+        comparison->n_strays += !is_gone;
         changes_add(comparison->changes,
                     &(Change){ .name = unit->name, .current = unit, .kind = CHANGE_PRUNE });
 }
@@ -316,11 +317,11 @@ static void check_prune(const Comparison *comparison) {
                 add_fault(
                         comparison->faults,
                         "--prune needs a set, which says whose units may be destroyed: put its name into the file fleet.set of the folder, or use --set=NAME");
-        else if (options->prune == PRUNE_SET && comparison->n_pruned * 2 > comparison->n_members)
+        else if (options->prune == PRUNE_SET && comparison->n_strays * 2 > comparison->n_members)
                 add_fault(
                         comparison->faults,
                         "--prune would destroy %zu of the %zu units of the set %s, more than half: is the folder complete? --prune=all destroys them",
-                        comparison->n_pruned, comparison->n_members, options->set);
+                        comparison->n_strays, comparison->n_members, options->set);
 }
 
 /* Is the unit that `name` refers to being pruned? A Quadlet unit may refer to a template, which is

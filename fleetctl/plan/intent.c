@@ -192,9 +192,11 @@ static int compare(const Cli *cli, Intent *intent) {
         const char *project_id = project_id_of_folder(&intent->folder);
         Diag diag = { 0 };
 
-        if (project_id && !options.takes_all && *intent->set)
+        if (project_id && !options.takes_all && *intent->set) {
                 project_id_check(project_id, intent->set, options.take_from, &intent->cluster.units,
                                  &faults);
+                imported_find_replaced(intent);
+        }
         if (faults.n_items == 0)
                 (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
                                    &faults);
@@ -396,6 +398,7 @@ void intent_print(const Cli *cli, const Intent *intent) {
                                 *kept);
         show_changes(&intent->changes, &options, &text);
         scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
+        imported_print_interruption(intent, &text);
         (void)fwrite(text.data, 1, text.n_bytes, stdout);
         (void)fflush(stdout);
 }

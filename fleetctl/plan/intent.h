@@ -133,6 +133,15 @@ void forecast_placement(Client *client, Intent *intent);
  * machine; else 0. */
 [[nodiscard]] int forecast_check_stops(const Changes *changes, Diag *diag);
 
+/* --- imported.c: for a folder that `fleetctl import` has written. */
+
+/* Add to `gone` the surplus copies of the services that the folder still has, and the networks that
+ * all containers leave. As under Compose, another number of replicas needs no --prune. */
+void imported_find_replaced(Intent *intent);
+
+/* Append a line if running containers lose each other during the changes. */
+void imported_print_interruption(const Intent *intent, Buf *out);
+
 /* --- linked.c */
 
 /* Append a fault for each new content whose file is a symlink under another name, as in a folder for

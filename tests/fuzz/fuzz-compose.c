@@ -72,7 +72,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
 
         for (size_t i = 0; i < 3; i++)
                 files[i].text = strsep(&rest, "\f");
-        compose_translate(&(ComposeRequest){ { &path, 1 }, "app", &options, &system }, &result);
+        compose_translate(
+                &(ComposeRequest){ { &path, 1 },
+                                   "app",
+                                   &options,
+                                   &system,
+                                   .layout = n_bytes % 2 ? COMPOSE_SPREAD_OUT : COMPOSE_TOGETHER },
+                &result);
         check_messages(&result.faults);
         check_messages(&result.notes);
         if (result.faults.n_items > 0)

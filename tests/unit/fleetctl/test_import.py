@@ -4,6 +4,7 @@
 tests/containers/test_compose.py compares the running containers with those of Compose.
 """
 
+import json
 import os
 import re
 import shutil
@@ -101,7 +102,7 @@ class Reading(ImportTest):
 
     def test_what_cannot_be_imported(self):
         for line, message in (("depends_on: [web]", "circle"), ("depends_on: [db]", "needs db"), ("volumes: ['v:/v']", "not declared"),
-                              ("ports: ['99999:1']", "65535"), ('user: "a\\nExec=b"', "control characters"), ("scale: 2", "Instances="),
+                              ("ports: ['99999:1']", "65535"), ('user: "a\\nExec=b"', "control characters"), ("scale: 2", "network on.*--spread"),
                               ("extends: a", "compose config"), ("env_file: absent", "does not exist"), ("image: b", "twice"),
                               ("profiles: [a]", "no service"), ("user: ${A", r"\$\$"), ("user: [", "not valid YAML"), ("env_file: /dev/null", "regular")):
             self.assertRegex(self.translate(line, code=1), r"compose.yaml:\d+: .*" + message)
@@ -440,6 +441,101 @@ class Translating(ImportTest):
         Path(self.directory, "app").rename(Path(self.directory, "renamed"))
         self.say("import --force compose.yaml renamed")
         self.assertEqual(set(self.written("renamed")), {*own, "fleet.set", "app-web.container", "app-default.network"})
+
+
+class Spreading(ImportTest):
+    DB = {"volumes": ["rows:/rows"]}
+
+    def spread(self, flags="--force --spread", code=0, top=None, folder="app", **services):
+        services = {name: {"image": "a.org/" + name, "restart": "always", **keys} for name, keys in services.items()}
+        self.file("compose.yaml", json.dumps({"services": services, "volumes": {"rows": None, "files": None}, **(top or {})}))
+        return self.say(f"import compose.yaml {folder} {flags}", code)
+
+    def ties(self):
+        return {name[4:-10]: found[1] for name, text in self.written().items() if (found := re.search(r"MachineOf=app-(.*)\.container", text))}
+
+    def test_replicas_are_instances_in_a_network_that_spans_machines(self):
+        web = {"deploy": {"replicas": 3}, "ports": ["8000:8000"], "volumes": ["/cache"], "depends_on": {"seed": {"condition": "service_completed_successfully"}}}
+        self.spread("--spread --domain=web=a.org", web=web, db={**self.DB, "scale": 1}, proxy={"depends_on": {"web": {}, "db": {"required": False}}},
+                    seed={"depends_on": {"db": {"condition": "service_healthy"}}})
+        self.assertEqual(self.values("(?:Network|Volume|PublishPort|Port|ImageVolumes|WaitFor|Instances)", "app-web@.container"),
+                         ["app-default.span.network:alias=web", "/cache", "http:8000", "app_web_%i", "app-db.container", "app-seed.container", "3"])
+        self.assertEqual(self.values("WaitFor", "app-proxy.container"), ["app-web@.container"])
+        self.assertEqual(self.values("[A-Za-z]+", "app-default.span.network"), ["app_default.span", "true"])
+        self.assertEqual((self.ties(), self.values("ExecStartPre", "app-seed.container")), ({}, []))
+        self.assertNotIn("apart", self.say("plan app"))
+
+    def test_only_what_shares_something_stays_together(self):
+        self.spread(db=self.DB, dump={"volumes": ["rows:/r:ro"], "depends_on": ["db"]}, app={"volumes": ["./data:/d"]}, cdn={"volumes": ["./data/public:/p:ro"]},
+                    other={"volumes": ["./data2:/d", "/etc/localtime:/etc/localtime:ro"]}, vpn={}, guest={"network_mode": "service:vpn"}, free={"ports": ["80"]})
+        self.assertEqual(self.ties(), {"dump": "db", "cdn": "app", "guest": "vpn"})
+
+    def test_what_needs_its_machine_stays_with_the_same_data(self):
+        services = {"db": self.DB, "web": {"ports": ["80:80"]}, "host": {"network_mode": "host"}, "tv": {"volumes": ["/media:/m:ro"]}}
+        for more in {}, {"blobs": {"volumes": ["files:/f"]}}, {"blobs": {"volumes": ["files:/f"]}}:
+            self.spread(**services, **more)
+            self.assertEqual(self.ties(), {"web": "db", "host": "db", "tv": "db"})
+
+    def test_replicas_with_a_volume_share_its_machine(self):
+        web = {"scale": 2, "volumes": ["files:/f"]}
+        self.assertIn("one machine, because of the volume files", self.spread(web=web))
+        self.assertEqual(self.ties(), {"web@": "web@1"})
+        self.spread(web=web, worker={"volumes": ["files:/f"]})
+        self.assertEqual(self.ties(), {"web@": "worker"})
+
+    def test_replicas_do_not_begin_without_an_anonymous_volume(self):
+        self.spread(web={"volumes": ["/f"]})
+        self.assertIn("lacks its data", self.spread(web={"volumes": ["/f"], "scale": 2}, code=1))
+
+    def test_what_cannot_be_spread(self):
+        for services, message in (({"web": {"scale": 2, "ports": ["81:80"]}}, "--domain=web:80=HOST"), ({"web": {"dns": "192.0.2.1"}}, "resolver"),
+                                  ({"web": {"networks": {"default": {"ipv4_address": "10.0.0.2"}}}}, "chooses the addresses"),
+                                  ({"web": {"scale": 2, "restart": "no"}}, "runs once"), ({"web": {"scale": 99999}}, "at most"),
+                                  ({"web": {"scale": 2}, "b": {"network_mode": "service:web"}}, "only one"),
+                                  ({"web": {"depends_on": [f"s{n}" for n in range(17)]}, **{f"s{n}": {} for n in range(17)}}, "16 others")):
+            self.assertRegex(self.spread(code=1, **services), r"compose.yaml:1: .*" + message)
+        self.assertIn("only IPv4", self.spread(code=1, top={"networks": {"default": {"enable_ipv6": True}}}, web={}))
+        self.assertFalse(Path(self.directory, "app").exists())
+
+    def test_a_running_project_needs_no_further_flags(self):
+        def change(flags, n_replicas, code=0):
+            return self.spread(flags, code, db={**self.DB, "environment": ["PASSWORD=battery-staple-9"]}, web={"scale": n_replicas, "depends_on": ["db"]})
+
+        def applied():
+            return self.say("apply --healthy-for=0 app"), sorted(name for name in self.cluster.units if "web" in name or "network" in name)
+
+        change("--store-secrets", 1)
+        applied()
+        self.assertIn("--spread", change("", 3, code=1))
+        unit = self.written()["app-db.container"]
+        self.file("app/app-db.container", unit + "Memory=1G\n")
+        self.assertIn("use --force", change("--spread", 3, code=1))
+        self.file("app/app-db.container", unit)
+        for path, message in ("app-web.container.d", "rename it to app-web@.container.d"), ("container.d", "remove it"):
+            self.file(f"app/{path}/machine.conf", "[X-Fleet]\nMachineMetadata=hostname=m1\n")
+            self.assertIn(message, change("--spread", 3, code=1))
+            shutil.rmtree(Path(self.directory, "app", path))
+
+        self.assertNotIn("--store-secrets", change("--spread", 2))
+        output, units = applied()
+        self.assertIn("This interrupts the project", output)
+        self.assertEqual(units, ["app-default.span.network", "app-web@.container", "app-web@1.container", "app-web@2.container"])
+        change("--force", 1)
+        self.assertNotIn("interrupts", self.say("plan --prune app"))
+        self.assertEqual(applied()[1], ["app-default.span.network", "app-web.container"])
+        change("--force --spread=false", 1)
+        self.assertEqual(applied()[1], ["app-default.network", "app-web.container"])
+
+    def test_staging_is_a_second_import(self):
+        self.file(".env", "PASSWORD=battery-staple-9\n")
+        self.file("staging.env", "PASSWORD=correct-horse-7\n")
+        services = {"db": {**self.DB, "env_file": ".env"}, "web": {"scale": 2, "environment": ["TOKEN=the-same-everywhere"], "depends_on": ["db"]}}
+        self.assertNotIn("same value", self.spread("--spread --store-secrets", **services))
+        self.say("apply app")
+        output = self.spread("--spread --store-secrets --set=app-staging --var-file=staging.env", folder="staging", **services)
+        self.assertEqual(re.findall(r"(\S+) has the same value", output), ["app-staging.web.token"])
+        self.assertEqual(self.secrets()["app-staging.password"], ["correct-horse-7"])
+        self.assertEqual(self.run_raw("plan", "staging").stderr, "")
 
 
 class WrittenByHand(ImportTest):
