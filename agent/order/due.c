@@ -66,7 +66,7 @@ static DueCopy copy_of_other(const AgentUnit *unit) {
         if (is_busy(unit))
                 return DUE_COPY_BUSY;
         if (agent_unit_is_up(unit) && !agent_has_crashed(unit))
-                return agent_is_provisional(unit) && unit->assignment.healthy_ms > 0
+                return agent_is_provisional(unit) && !agent_current_state(unit).why
                                ? DUE_COPY_UP
                                : DUE_COPY_PASSED;
         if (!agent_assignment(unit))

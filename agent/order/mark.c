@@ -23,6 +23,8 @@
 #include "lib/model/health.h"
 #include "lib/unit/oneshot.h"
 
+constexpr uint64_t JUST_NOW_S = 2;
+
 static const char link_prefix[] = ".down=";
 
 typedef struct Seen {
@@ -244,15 +246,15 @@ static int mark_begin(AgentOp *op) {
 
 /* When a needed unit crashes */
 
-/* A clean exit counts only for a version that an update is watching. */
+/* A clean exit counts only for a version that has yet to pass. */
 bool agent_has_crashed(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
         if (!host_unit || host_unit->was_stopped || agent_unit_is_up(unit))
                 return host_unit && host_unit_is_restarting(host_unit);
         return unit->why || streq(host_unit->active, "failed") ||
-               (unit->assignment.healthy_ms > 0 && host_unit->was_active &&
-                agent_unit_is_to_run(unit) && agent_keeps_running(unit));
+               (unit->owes_period && host_unit->was_active && agent_unit_is_to_run(unit) &&
+                agent_keeps_running(unit));
 }
 
 static bool is_bound_to(const AgentUnit *unit, const AgentUnit *other) {
@@ -264,12 +266,15 @@ static bool is_bound_to(const AgentUnit *unit, const AgentUnit *other) {
                unit_is_among(&names, other->name);
 }
 
-/* Only BindsTo= turns a crash into a stop. During an update, a foreign unit is assumed to have it. */
+/* Only BindsTo= turns a crash into a stop. That may be in a unit which is not fleet's, so a stop also
+ * counts if a version has only just crashed, before it has passed. */
 static bool may_have_stopped(const AgentUnit *crashed, const StrList *units) {
+        const uint64_t now_s = env_wall_us(loop_env(crashed->agent->loop)) / US_PER_S;
+
         FOREACH_IN_ARRAY (char *, name, units->items, units->n_items)
                 if (is_bound_to(agent_find(crashed->agent, *name), crashed))
                         return true;
-        return crashed->assignment.healthy_ms > 0;
+        return crashed->owes_period && now_s <= agent_host_unit(crashed)->since_s + JUST_NOW_S;
 }
 
 const AgentUnit *agent_find_culprit(const AgentUnit *unit) {

@@ -206,6 +206,23 @@ START_TEST(test_a_unit_that_fails_with_its_need_returns_with_it) {
 }
 END_TEST
 
+START_TEST(test_a_stop_by_hand_stands_although_the_need_has_crashed) {
+        Sim sim;
+
+        set_up_lasting(&sim);
+        set_row_with(&sim, db, "", JOB_STATE_LAUNCHED, 1, "\"healthyMs\":100,");
+        set_row(&sim, web, NEEDS_DB, JOB_STATE_LAUNCHED, 1);
+        fake_machine_unit_exit(sim.machines[0].fake, db, false);
+        fake_machine_unit_stop(sim.machines[0].fake, web);
+        host_adopt_stop(sim.machines[0].host, web);
+        run_s(&sim, 1);
+        fake_machine_unit_start(sim.machines[0].fake, db);
+        run_s(&sim, 60);
+        ck_assert(!is_active(&sim, web));
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_a_failed_unit_is_tried_with_new_content_of_its_need) {
         Sim sim;
 
@@ -338,6 +355,7 @@ int main(void) {
                 test_a_stop_by_hand_after_its_return_stands,
                 test_a_unit_that_fails_with_its_need_returns_with_it,
                 test_a_failed_unit_is_tried_with_new_content_of_its_need,
+                test_a_stop_by_hand_stands_although_the_need_has_crashed,
                 test_a_oneshot_is_never_due,
                 test_a_unit_returns_after_the_job_that_has_stopped_it,
                 test_a_plain_start_of_the_job_is_like_systemctl,
