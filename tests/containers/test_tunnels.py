@@ -107,7 +107,11 @@ class Tunnels(TunnelTest):
 
         second.exec("ip", "route", "add", "10.33.0.0/24", "dev", "eth0").ok()
         self.assertIn("machine m2 routes a part of 10.32.0.0/12", first.fleetctl("network", "on", "--range=10.32.0.0/12").err)
-        self.assertEqual(self.network_on(), "The network is on: 3 machines, range 10.48.0.0/12, MTU 1420\n")
+        with capture(self.cluster.lab) as frames:  # a connection that is open across the switch
+            said = first.exec("bash", "-ec", f"""exec 3<>/dev/tcp/{PUBLIC}/80; fleetctl network on
+                printf 'GET /cgi-bin/who?a-marker HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3""", timeout_s=120).ok()
+        self.assertRegex(said, r"(?s)^The network is on: 3 machines, range 10.48.0.0/12, MTU 1420\n.* a-marker")
+        self.assertNotIn(b"a-marker", frames)
         self.assertRegex(first.fleetctl("network").ok(), rf"m3\t+{PUBLIC}\t+\d+\t+ok\n")
         for machine in self.machines:
             machine.exec("ip", "neighbour", "flush", "all").ok()
@@ -167,6 +171,16 @@ class Tunnels(TunnelTest):
         self.assertIn("SSH-2.0", greeting(second, PUBLIC))
         second.exec("systemctl", "restart", "fleet").ok()  # it reaches the store anew, and starts fleet-net
         self.assert_private([first, second], timeout_s=20)
+
+    def test_a_narrow_path_locks_nobody_out(self):
+        first, _, third = self.machines
+        self.network_on()
+        route = "ip", "route", "replace", f"{first.address}/32", "dev", "br0"
+        self.cluster.lab.call("host", *route, "mtu", "1300").ok()
+        self.addCleanup(self.cluster.lab.call, "host", *route)
+        third.exec("busybox", "httpd", "-p", "4445", "-h", "/srv/www").ok()
+        self.assertEqual(get(first, f"{PUBLIC}:4445", "large").ok(), LARGE)  # outside the tunnel
+        self.assertEqual(wait_for(lambda: get(first, PUBLIC, "large").ok()), LARGE)
 
     def test_traffic_goes_on_without_fleetd_and_the_store(self):
         first, second, third = self.machines
