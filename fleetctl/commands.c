@@ -53,12 +53,12 @@ const Command *const commands[] = {
         &cmd_rebalance,
         &cmd_evict,
         &cmd_remove,
-        &cmd_network,
 
         &cmd_secret,
         &cmd_secrets_key,
         &cmd_data,
         &cmd_backup,
+        &cmd_network,
 
         &cmd_invite,
         &cmd_list_users,
@@ -95,7 +95,7 @@ const char *command_heading(const Command *command) {
                 { &cmd_verify, "Check and compare unit files" },
                 { &cmd_start, "Control single units" },
                 { &cmd_list_machines, "Maintain machines" },
-                { &cmd_secret, "Manage secrets and backups" },
+                { &cmd_secret, "Manage secrets, backups and the network" },
                 { &cmd_invite, "Give access to people and machines" },
                 { &cmd_login, "Log in from a workstation" },
                 { &cmd_help, "Other commands" },

@@ -2,6 +2,7 @@
 
 #include "programs/net/apply.h"
 
+#include <fcntl.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -36,6 +37,17 @@ int net_apply_link(Diag *diag) {
                 NULL, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "its kernel lacks WireGuard, or the module is not loaded")
                      : 1;
+}
+
+/* WireGuard itself checks the source of each packet. A strict rp_filter would also drop those for a
+ * container's port that the machine has outside the tunnel. Of `all` and this, the higher counts. */
+void net_apply_loose_filter(void) {
+        static const char path[] = "/proc/sys/net/ipv4/conf/" NETWORK_LINK "/rp_filter";
+        _cleanup_(fd_closep)
+                const int fd = file_has_text(path, "2\n") ? -1 : open(path, O_WRONLY | O_CLOEXEC);
+
+        if (fd >= 0)
+                (void)file_write_all(fd, "2", 1);
 }
 
 int net_apply_table(const NetSetup *next, Diag *diag) {

@@ -9,6 +9,9 @@
 /* Create NETWORK_LINK, unless it exists; then it returns 1. */
 [[nodiscard]] int net_apply_link(Diag *diag);
 
+/* Make rp_filter loose on NETWORK_LINK, where that is allowed. udev may have set it. */
+void net_apply_loose_filter(void);
+
 /* Each applies its part of `next`, where `former` is what was applied before. */
 [[nodiscard]] int net_apply_table(const NetSetup *next, Diag *diag);
 [[nodiscard]] int net_apply_peers(const NetSetup *former, const NetSetup *next, NetScope scope,

@@ -212,7 +212,7 @@ static void apply_table(Pass *pass) {
 static void apply(Pass *pass) {
         const NetSetup *applied = &pass->applied, *setup = &pass->setup;
         _cleanup_(freep) char *text = NULL;
-        NetScope scope = pass->scope;
+        NetScope routes = pass->flags & PASS_FIRST ? NET_ALL : NET_CHANGES;
         Diag diag = { 0 };
 
         if (file_read(applied_path, NET_TEXT_MAX_BYTES, &text, NULL) == 0)
@@ -223,12 +223,13 @@ static void apply(Pass *pass) {
         apply_table(pass);
         /* The next pass must not take the peers for applied. */
         if (!pass->has_keys ||
-            note(pass, net_apply_peers(applied, setup, scope, &pass->keys, &diag), &diag) < 0)
+            note(pass, net_apply_peers(applied, setup, pass->scope, &pass->keys, &diag), &diag) < 0)
                 strlist_done(&pass->setup.lines[NET_PEERS]);
         if (pass->facts.has_tunnel &&
             !net_link_has(network_plan_mtu(&pass->plan), pass->facts.local))
-                scope = NET_ALL;
-        (void)note(pass, net_apply_routes(applied, setup, scope, &diag), &diag);
+                routes = NET_ALL;
+        net_apply_loose_filter();
+        (void)note(pass, net_apply_routes(applied, setup, routes, &diag), &diag);
         (void)note(pass, save_applied(setup), &diag);
 }
 

@@ -25,13 +25,16 @@ enum {
         RULE_NOT_EXEMPT,
         RULE_EXEMPT_PEER,
         RULE_PAST_PEERS,
-        RULE_FROM_RANGE,
+        RULE_FROM_CONTAINER,
         RULE_STORE_ANSWERS, /* also those of an etcd in a container */
         RULE_FROM_LOCAL,
         RULE_FROM_OTHER, /* the peer would drop what comes from another address of this machine */
         RULE_TUNNEL,
         RULE_END = NET_RULE_LAST, /* the machine's own rules follow */
 };
+
+/* On the answers of a container that has a common port behind another, published one. */
+#define MARK "0x1000000"
 
 typedef struct Generator {
         const NetworkPlan *plan;
@@ -115,7 +118,19 @@ static void add_range_rules(const Generator *g) {
              NETWORK_RANGE_BITS);
         RULE(g, RULE_RANGE, "to %s lookup %d", range, NET_ROUTE_TABLE);
         if (!network_range_has(g->range, g->facts->local))
-                SKIP(g, RULE_FROM_RANGE, RULE_TUNNEL, "from %s ", range);
+                SKIP(g, RULE_FROM_CONTAINER, RULE_TUNNEL, "from %s ", range);
+}
+
+static void for_common_ports(const Generator *g,
+                             void (*add)(const Generator *g, uint32_t first, uint32_t last)) {
+        const NetworkPlan none = { 0 };
+
+        for (size_t i = 0; i < ELEMENTSOF(listeners_common); i++)
+                add(g, listeners_common[i][0], listeners_common[i][1]);
+        FOREACH_IN_ARRAY (const PortRecord, port, g->plan->ports.items, g->plan->ports.n_items)
+                if (listeners_is_common(g->plan, port->number) &&
+                    !listeners_is_common(&none, port->number) && port->number < UINT16_MAX)
+                        add(g, port->number, port->number);
 }
 
 static void add_common_ports(const Generator *g, uint32_t first, uint32_t last) {
@@ -149,21 +164,16 @@ static void add_peer_ports(const Generator *g) {
 static void add_exemptions(const Generator *g) {
         const PeerRecord *self = network_plan_self(g->plan);
         const ClearPorts *own = self && self->ports.n_items > 0 ? &self->ports : &g->facts->ports;
-        const NetworkPlan none = { 0 };
 
         SKIP(g, RULE_EXEMPT, RULE_END, "iif lo ipproto udp sport %d ", NETWORK_PORT);
-        for (size_t i = 0; i < ELEMENTSOF(listeners_common); i++)
-                add_common_ports(g, listeners_common[i][0], listeners_common[i][1]);
-        FOREACH_IN_ARRAY (const PortRecord, port, g->plan->ports.items, g->plan->ports.n_items)
-                if (listeners_is_common(g->plan, port->number) &&
-                    !listeners_is_common(&none, port->number) && port->number < UINT16_MAX)
-                        add_common_ports(g, port->number, port->number);
+        for_common_ports(g, add_common_ports);
         /* Only for the machine's own servers: a container may have port 22 behind any published one. */
         FOREACH_IN_ARRAY (const PortRecord, port, own->items, own->n_items)
                 if (port->number < UINT16_MAX)
                         SKIP(g, RULE_EXEMPT, RULE_END, "iif lo ipproto tcp sport %u ",
                              port->number);
         add_peer_ports(g);
+        SKIP(g, RULE_FROM_CONTAINER, RULE_TUNNEL, "fwmark " MARK "/" MARK " ");
         RULE(g, RULE_PAST_PEERS, "nop");
         SKIP(g, RULE_NOT_EXEMPT, RULE_PAST_PEERS, "");
 }
@@ -220,6 +230,12 @@ static void add_peer(const Generator *g, const PeerRecord *peer) {
                       length_of(peer->address), g->range ? " " : "", g->range ? block.text : "");
 }
 
+static void add_mark(const Generator *g, uint32_t first, uint32_t last) {
+        ADD(g,
+            "ct direction reply tcp sport %u-%u ct original proto-dst != %u-%u meta mark set meta mark | " MARK,
+            first, last, first, last);
+}
+
 static void add_table(const Generator *g) {
         const char *local = g->facts->local, *public = g->plan->address;
         const char *ip = family_of(local) == NET_IPV6 ? "ip6" : "ip";
@@ -230,6 +246,11 @@ static void add_table(const Generator *g) {
         if (g->facts->is_behind_nat)
                 ADD(g, "iifname " NETWORK_LINK " %s daddr %s %s daddr set %s", ip, public, ip,
                     local);
+        ADD(g, "}");
+
+        ADD(g, "chain answer {");
+        ADD(g, "type filter hook prerouting priority mangle");
+        for_common_ports(g, add_mark);
         ADD(g, "}");
 
         ADD(g, "chain leave {");

@@ -172,6 +172,21 @@ class Tunnels(TunnelTest):
         second.exec("systemctl", "restart", "fleet").ok()  # it reaches the store anew, and starts fleet-net
         self.assert_private([first, second], timeout_s=20)
 
+    def test_published_ports_are_encrypted_whatever_is_behind_them(self):
+        """The inner ports are those that the machine itself has outside the tunnel."""
+        first, _, third = self.machines
+        self.network_on()
+        third.exec("sh", "-ec", f"""ip netns add inner; ip link add outer type veth peer name eth0 netns inner
+            ip address add 192.168.9.1/24 dev outer; ip link set outer up; echo 1 >/proc/sys/net/ipv4/ip_forward
+            ip netns exec inner sh -ec 'ip address add 192.168.9.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.9.1
+                for port in 4444 {SSH_PORT}; do busybox httpd -p $port -h /srv/www; done'
+            nft 'table ip published {{ chain in {{ type nat hook prerouting priority dstnat
+                tcp dport 8001 dnat to 192.168.9.2:4444; tcp dport 8002 dnat to 192.168.9.2:{SSH_PORT}; }}; }}'""").ok()
+        with capture(self.cluster.lab) as frames:
+            for port in (8001, 8002):
+                self.assertIn("a-marker", get(first, f"{PUBLIC}:{port}", "cgi-bin/who?a-marker").ok())
+        self.assertNotIn(b"a-marker", frames)
+
     def test_a_narrow_path_locks_nobody_out(self):
         first, _, third = self.machines
         self.network_on()

@@ -126,6 +126,7 @@ COMMANDS = [
     ("view", "diff web", "Description"),
     ("view", "plan --set=site site", "new.service"),
     ("view", "data list", "BACKUP"),
+    ("view", "network", "The network is off"),
     ("view", "why web", "web.service: running"),
     ("view", "status web", "running"),
     ("view", "journal web", "Started"),

@@ -347,7 +347,7 @@ static const Flag rows[] = {
 const Command cmd_network = {
         .name = "network",
         .usage = "[--range=ADDRESS/12] [on|off]",
-        .summary = "Show the encrypted network between machines, or turn it on or off",
+        .summary = "Turn the encrypted network on or off, or test it",
         .description = "'on' sends the traffic between the machines through WireGuard. No unit\n"
                        "needs an edit. It first tests all pairs of machines; if one fails, it\n"
                        "names what is missing and changes nothing. Each machine needs wg, nft\n"
