@@ -13,8 +13,8 @@
  * If fleet has published a container's ports at ADDRESS, PORTS may also have "@", the container's own
  * address and its other ports: http:61234/tcp,@10.89.0.2,:53/udp. That counts as a second endpoint.
  *
- * The key "n5.net" is that of a network (machine/span.h). fleet-quadlet asks for it, and fleet-net reads
- * it. Its first three fields are a container's address, its names, and the network's unit:
+ * The key "n5.net" is that of a network (machine/span.h). fleet-quadlet asks for it, and fleet-net
+ * reads it. Its first three fields are a container's address, its names, and the network's unit:
  *
  *       10.32.160.126 web,systemd-web_1 shop.network 694d77aa9e38260f web@1.container 0c1f...
  *

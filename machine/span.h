@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Networks that span machines (lib/unit/options/span.h): their addresses, and the files through which
+/* Networks that span machines (lib/unit/span.h): their addresses, and the files through which
  * the programs of a machine work together. An address is
  *
  *   | range: 12 bits | network: 7 | machine: 7 | host: 6 |
@@ -23,8 +23,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 
+/* The parts of the names and contents above, and of the bridges' names. */
 #define SPAN_DIRECTORY       "/run/fleet/spans"
 #define SPAN_ANSWERS         "/run/fleet/names"
 #define SPAN_KEY_SUFFIX      ".net"
@@ -34,6 +35,7 @@
 #define SPAN_BRIDGE          "fleet-n"  /* the network's number follows */
 #define SPAN_INTERNAL_BRIDGE "fleet-ni" /* the same with Internal=true */
 
+/* The parts of an address, and a limit. */
 enum {
         SPAN_HOST_BITS = 6,
         SPAN_NETWORK_SHIFT = 13,

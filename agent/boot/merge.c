@@ -5,8 +5,8 @@
 #include "agent/boot/copy.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 #include "lib/unit/unit-name.h"
 
 enum { NAMED_MAX = 4096 /* templates and Quadlet files of one machine */ };

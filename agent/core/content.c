@@ -27,8 +27,8 @@
 #include "lib/store/load.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 
 enum { FETCHING = -EINPROGRESS };
 

@@ -15,8 +15,8 @@
  * what these wait for.
  *
  * After a boot without the store the gate is ALONE: it sees only this machine's units, and those that
- * were last known in its spanning networks. It waits for others until the time is up. Content that would
- * wait without limit does not get here (agent/boot/choose.h).
+ * were last known in its spanning networks. It waits for others until the time is up. Content that
+ * would wait without limit does not get here (agent/boot/choose.h).
  */
 
 #include "lib/unit/options/wait-for.h"

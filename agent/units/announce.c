@@ -7,8 +7,8 @@
  * begins when all do. A pod's ports are opened by its containers, so those wait for them, too.
  *
  * A container or pod in a network that spans machines is announced even without Port=. At first it is
- * *silent*: its short names prefer other copies, until it listens on any port or ANY_PORT_US have passed.
- * If its last run here listened, its healthy period waits for that, too. */
+ * *silent*: its short names prefer other copies, until it listens on any port or ANY_PORT_US have
+ * passed. If its last run here listened, its healthy period waits for that, too. */
 
 #include <stdio.h>
 #include <sys/param.h>

@@ -10,15 +10,16 @@
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 
 /* A network that needs a number. */
 typedef struct NewSpan {
-        const char *name; /* borrowed from its change */
-        int number;       /* -1 = none yet */
+        const UnitWrite *change;
+        int number; /* -1 = none yet */
 } NewSpan;
 
 struct Spans {
+        ApiStep then;
         bool is_given[SPAN_NETWORKS_MAX];  /* by a record, or by this request */
         bool is_in_use[SPAN_NETWORKS_MAX]; /* by a container */
         StrList numbered;                  /* the units with a record */
@@ -39,14 +40,20 @@ static bool brings_network(const UnitWrite *change) {
                unit_write_content(change);
 }
 
-static int refuse_too_many(WriteCall *write, const char *name) {
+static int refuse(WriteCall *write, const UnitWrite *change, const char *message) {
+        write->refusal = diag_set(&write->refusal_diag, 409, "%s", message);
+        write->i_refused = (size_t)(change - write->changes);
+        return write->spans->then(&write->call);
+}
+
+static int refuse_too_many(WriteCall *write, const UnitWrite *change) {
         Diag diag = { 0 };
 
         diag_set(
                 &diag, 0,
                 "a cluster can have at most %d networks with Span=true: destroy one, and its containers",
                 SPAN_NETWORKS_MAX);
-        return write_refuse(write, 409, name, diag.message);
+        return refuse(write, change, diag.message);
 }
 
 static int choose_numbers(ApiCall *call) {
@@ -54,7 +61,8 @@ static int choose_numbers(ApiCall *call) {
         Spans *spans = write->spans;
 
         FOREACH_IN_ARRAY (NewSpan, span, spans->news, spans->n_news) {
-                const uint64_t first = text_digest(1, span->name, strlen(span->name)) >> 32;
+                const char *name = span->change->asked.name;
+                const uint64_t first = text_digest(1, name, strlen(name)) >> 32;
 
                 for (unsigned i = 0; span->number < 0 && i < SPAN_NETWORKS_MAX; i++) {
                         const int number = (int)((first + i) % SPAN_NETWORKS_MAX);
@@ -63,10 +71,10 @@ static int choose_numbers(ApiCall *call) {
                                 span->number = number;
                 }
                 if (span->number < 0)
-                        return refuse_too_many(write, span->name);
+                        return refuse_too_many(write, span->change);
                 spans->is_given[span->number] = true;
         }
-        return write_check_circles(call);
+        return spans->then(call);
 }
 
 static int take_endpoint(ApiCall *call, const Record *record) {
@@ -80,7 +88,7 @@ static int take_endpoint(ApiCall *call, const Record *record) {
                 spans->is_in_use[member.number] = true;
                 FOREACH_IN_ARRAY (NewSpan, span, spans->news, spans->n_news)
                         if (span->number < 0 && !spans->is_given[member.number] &&
-                            streq(span->name, member.network)) {
+                            streq(span->change->asked.name, member.network)) {
                                 span->number = (int)member.number;
                                 spans->is_given[member.number] = true;
                         }
@@ -93,8 +101,8 @@ static int on_network(ApiCall *call, const Record *record) {
         WriteCall *write = write_of(call);
 
         if (!record || !network_is_on(&record->network))
-                return write_refuse(
-                        write, 409, write->spans->news->name,
+                return refuse(
+                        write, write->spans->news->change,
                         "Span=true needs the network between machines: run 'fleetctl network on' first");
         write->spans->network_revision = record->mod_revision;
         return api_call_scan(call, (ApiScan){ range, take_endpoint, choose_numbers });
@@ -111,15 +119,15 @@ static int on_spans(ApiCall *call) {
                     span_is_set(unit_write_content(change)) == strlist_has(&spans->numbered, name))
                         continue;
                 if (change->former)
-                        return write_refuse(write, 409, name, span_is_fixed);
+                        return refuse(write, change, span_is_fixed);
                 if (!span_is_set(unit_write_content(change)))
                         continue;
                 if (spans->n_news == SPAN_NETWORKS_MAX)
-                        return refuse_too_many(write, name);
-                spans->news[spans->n_news++] = (NewSpan){ name, -1 };
+                        return refuse_too_many(write, change);
+                spans->news[spans->n_news++] = (NewSpan){ change, -1 };
         }
         if (spans->n_news == 0)
-                return write_check_circles(call);
+                return spans->then(call);
         return api_call_get(call, (RecordKey){ RECORD_NETWORK }, on_network);
 }
 
@@ -133,7 +141,7 @@ static int take_span(ApiCall *call, const Record *record) {
         return strlist_add(&spans->numbered, record->key.unit);
 }
 
-int write_check_spans(ApiCall *call) {
+int write_check_spans(ApiCall *call, ApiStep then) {
         const RegistryRange range = { .key.kind = RECORD_SPAN, .limit = STORE_PAGE_KEYS };
         WriteCall *write = write_of(call);
         bool is_concerned = false;
@@ -143,10 +151,12 @@ int write_check_spans(ApiCall *call) {
                 is_concerned |= brings_network(change) &&
                                 (change->former || span_is_set(unit_write_content(change)));
         if (!is_concerned)
-                return write_check_circles(call);
+                return then(call);
         write->spans = calloc(1, sizeof(*write->spans));
-        return write->spans ? api_call_scan(call, (ApiScan){ range, take_span, on_spans })
-                            : -ENOMEM;
+        if (!write->spans)
+                return -ENOMEM;
+        write->spans->then = then;
+        return api_call_scan(call, (ApiScan){ range, take_span, on_spans });
 }
 
 size_t write_count_spans(const WriteCall *write) {
@@ -161,6 +171,7 @@ void write_put_spans(const WriteCall *write, RegistryWrite *txn) {
         registry_write_if_unchanged_since(txn, (RecordKey){ RECORD_SPAN }, "", "\xff",
                                           write->call.revision);
         FOREACH_IN_ARRAY (const NewSpan, span, write->spans->news, write->spans->n_news)
-                registry_write_put(txn, &(Record){ { RECORD_SPAN, .unit = span->name },
-                                                   .span.number = (uint32_t)span->number });
+                registry_write_put(txn,
+                                   &(Record){ { RECORD_SPAN, .unit = span->change->asked.name },
+                                              .span.number = (uint32_t)span->number });
 }

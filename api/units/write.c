@@ -129,6 +129,20 @@ static LevelNeed write_level_need(const WriteCall *write) {
         return need;
 }
 
+static int write_answer_refusal(WriteCall *write) {
+        return write_refuse(write, write->refusal, write->changes[write->i_refused].asked.name,
+                            write->refusal_diag.message);
+}
+
+static int on_spans(ApiCall *call) {
+        return write_of(call)->refusal != 0 ? write_answer_refusal(write_of(call))
+                                            : write_check_circles(call);
+}
+
+static int on_level(ApiCall *call) {
+        return write_check_spans(call, on_spans);
+}
+
 static int on_checked(ApiCall *call) {
         WriteCall *write = write_of(call);
 
@@ -137,10 +151,8 @@ static int on_checked(ApiCall *call) {
         if (write->refusal == 403)
                 return write_forbid(write);
         if (write->refusal != 0)
-                return write_refuse(write, write->refusal,
-                                    write->changes[write->i_refused].asked.name,
-                                    write->refusal_diag.message);
-        return api_call_require_level(call, write_level_need(write), write_check_spans);
+                return write_answer_refusal(write);
+        return api_call_require_level(call, write_level_need(write), on_level);
 }
 
 static int compare_name(const void *name, const void *change) {

@@ -226,8 +226,8 @@ bool unit_rollout_is_asked(const Unit *asked);
 
 /* spans.c */
 
-/* A step: number the new networks with Span=true, or refuse them; continue with write_check_circles(). */
-[[nodiscard]] int write_check_spans(ApiCall *call);
+/* A step: number the new networks with Span=true, or set write->refusal; then continue with `then`. */
+[[nodiscard]] int write_check_spans(ApiCall *call, ApiStep then);
 
 /* Count the records span/ to write; add them to the transaction. */
 size_t write_count_spans(const WriteCall *write);

@@ -15,8 +15,8 @@
 #include "lib/unit/data/data.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 #include "lib/unit/unit-name.h"
 
 typedef struct Node Node;

@@ -10,8 +10,8 @@
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/data/data.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 #include "lib/unit/unit-name.h"
 
 static char *name_in_podman(const UnitFile *file, const char *unit) {

@@ -142,7 +142,7 @@ void name_free(Name *name, bool with_file);
 /* Start to follow the name's records, if not started yet. Returns 0 or a negative errno. */
 [[nodiscard]] int name_follow(Name *name);
 
-/* Take note that a list begins, of an endpoint's or a machine's record, and that the list is complete. */
+/* Take note of the start of a list, of an endpoint's or a machine's record, and of the list's end. */
 void name_on_reset(Name *name);
 void name_on_record(Name *name, const Record *record);
 void name_on_synced(Name *name);

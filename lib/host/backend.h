@@ -119,7 +119,7 @@ typedef struct HostVtable {
         /* See host_unit_address(). */
         int (*address)(const Host *host, const char *name, char ret_address[INET6_ADDRSTRLEN]);
 
-        /* See host_unit_networks(), host_unit_bridge() and host_set_domain_check(). Each may be NULL. */
+        /* See host_unit_networks(), _bridge() and host_set_domain_check(). Each may be NULL. */
         int (*networks)(const Host *host, const char *name, StrList *lines);
         int (*bridge)(const Host *host, const char *name, Forwards *ret_forwards);
         int (*set_domain_check)(Host *host, const char *name, bool is_on);

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 
 static const struct {
         FeatureLevel level;

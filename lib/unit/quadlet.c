@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 
 static const struct {
         char suffix[10];

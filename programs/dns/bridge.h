@@ -14,9 +14,16 @@
  * nothing to do, or a negative errno. */
 [[nodiscard]] int bridge_set_route(const char *address, bool is_wanted);
 
-/* What an interface is to the networks that span machines (machine/span.h). */
+/* Whether an interface is the bridge of a network that spans machines (machine/span.h). */
+typedef enum SpanBridgeKind : uint8_t {
+        SPAN_BRIDGE_NONE,
+        SPAN_BRIDGE_OPEN,
+        SPAN_BRIDGE_INTERNAL,
+} SpanBridgeKind;
+
+/* An interface, and the number of its network. */
 typedef struct SpanBridge {
-        enum : uint8_t { SPAN_BRIDGE_NONE, SPAN_BRIDGE_OPEN, SPAN_BRIDGE_INTERNAL } kind;
+        SpanBridgeKind kind;
         uint8_t network;
 } SpanBridge;
 

@@ -63,8 +63,8 @@ static bool cut_domain(char *name, unsigned *ret_network) {
         return false;
 }
 
-/* Returns the text of the sender's file, or NULL. A container that fleet has given no address is only in
- * the network of its bridge. */
+/* Returns the text of the sender's file, or NULL. A container that fleet has given no address is only
+ * in the network of its bridge. */
 static char *describe_sender(const char *directory, const Client *client) {
         const SpanBridge *bridge = &client->bridge;
         char path[PATH_MAX], *text;

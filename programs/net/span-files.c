@@ -82,5 +82,7 @@ int spans_publish(const Spans *spans) {
         for (unsigned number = 0; number < SPAN_NETWORKS_MAX; number++)
                 if (!is_here[number])
                         (void)unlink(locate(SPAN_DIRECTORY, number, SPAN_HOSTS_SUFFIX, path));
-        return has_changed ? spans_end_flows(spans) ?: error : error;
+        if (has_changed)
+                return spans_end_flows(spans) ?: error;
+        return error;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Only this machine knows a stable address, so nobody has to agree on it. A name keeps it while it has no
- * container, until no other address is left: a client may still have it. */
+/* Only this machine knows a stable address, so nobody has to agree on it. A name keeps it while it has
+ * no container, until no other address is left: a client may still have it. */
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -84,8 +84,9 @@ static int add_target(ShortName *name, uint32_t address, bool is_silent) {
         return 0;
 }
 
-/* The name that podman makes up for each replica would use up the addresses, and who gives a container an
- * alias calls it by that. A container of another network may have the same number after a restore. */
+/* The name that podman makes up for each replica would use up the addresses, and who gives a container
+ * an alias calls it by that. A container of another network may have the same number after a
+ * restore. */
 static int take_container(SpanPlace place, Span *span, const char *unit, char *line) {
         const uint32_t address = parse_address(strsep(&line, " "));
         char *names = strsep(&line, " "), *network = strsep(&line, " ");

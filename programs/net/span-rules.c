@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Who reaches a container in a network that spans machines: its own network, any machine, and anybody at
- * a published port. The sender's machine checks that, and the receiver's checks it again.
+/* Who reaches a container in a network that spans machines: its own network, any machine, and anybody
+ * at a published port. The sender's machine checks that, and the receiver's checks it again.
  *
  * Even a machine without such a network must reject, or podman would masquerade its other containers,
  * and they would pass for the machine. */

@@ -56,7 +56,7 @@ void spans_done(Spans *spans);
 /* Append the text of nN.hosts, which also changes whenever the targets do. */
 [[nodiscard]] int span_print_hosts(const Span *span, Buf *out);
 
-/* Does a connection to `address` that has been led to `target` go to a container that has lost the name? */
+/* Is `address` that of a name, and `target` none of its containers? */
 bool spans_is_astray(const Spans *spans, uint32_t address, uint32_t target);
 
 /* span-rules.c: pure */
@@ -74,5 +74,5 @@ bool spans_is_astray(const Spans *spans, uint32_t address, uint32_t target);
 
 /* span-flows.c */
 
-/* Have the kernel forget each flow that is astray, unless it is a connection that TCP has established. */
+/* Have the kernel forget each flow that is astray, except the connections that TCP has established. */
 [[nodiscard]] int spans_end_flows(const Spans *spans);

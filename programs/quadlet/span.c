@@ -68,14 +68,14 @@ static int add_settings(char *settings, StrList *names, Diag *diag) {
 
 static int add_own_name(const Source *unit, const char *service, StrList *names, Diag *diag) {
         _cleanup_(freep) char *pattern = NULL;
-        const bool is_instance = unit_name_is_instance(unit->name);
+        const char *usual = unit_name_is_instance(unit->name) ? "systemd-%p_%i" : "systemd-%N";
         const int r = source_given_name(unit, &pattern);
 
         if (r < 0)
                 return r;
-        return add_name(pattern ?: (is_instance ? "systemd-%p_%i" : "systemd-%N"),
-                        pattern || unit->kind == QUADLET_CONTAINER ? service : unit->name, names,
-                        diag);
+        if (!pattern && unit->kind == QUADLET_POD)
+                service = unit->name; /* without "-pod" */
+        return add_name(pattern ?: usual, service, names, diag);
 }
 
 /* Adds the names that podman gives the unit in each of its networks. */
@@ -170,7 +170,8 @@ bool spans_are_closed(const Task *task) {
 /* --- what podman gets --- */
 
 /* Containers that fleet gives no address, as those of `fleetctl run`, get one of the lowest. Each
- * network has a route to the resolver, and a container prefers one of a network that is not internal. */
+ * network has a route to the resolver, and a container prefers one of a network that is not
+ * internal. */
 static int adapt_network(const Task *task, const Source *source, UnitFile *file) {
         const bool is_internal = source_is_internal(source);
         const unsigned number = source->span;

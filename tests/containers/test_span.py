@@ -146,10 +146,10 @@ class Span(NetworkTest):
         self.assertIn("one.test", app.exec("cat", "/etc/resolv.conf").ok())
         self.assertEqual(app.resolve("db.fleet.internal"), self.db.address("back"))
         self.assertIn(app.address("back"), get(app, "db/cgi-bin/who")[0], "the sender keeps its address")
-        podman(self.db.machine, "exec", "DB", "httpd", "-p", "db:82", "-h", "/www")  # its own name is its own address
-        self.assertEqual(get(app, "db:82"), ["db:1"])
+        self.assertEqual(self.db.resolve("db"), self.db.address("back"), "a program can listen on its own name")
+        self.assertIn(self.db.address("back") + "\tdb\n", podman(self.db.machine, "exec", "DB", "cat", "/etc/hosts"))
 
-        for is_filtered in "0", "1":
+        for is_filtered in "1", "0":
             m1.exec("sh", "-c", f"echo {is_filtered} >/proc/sys/net/bridge/bridge-nf-call-iptables")
             for sender in app, next(replica for replica in replicas if replica.machine is m1):
                 self.assertEqual(get(sender, *["web"] * 4), ["web:1"] * 4, "also on the sender's own bridge")
@@ -157,6 +157,7 @@ class Span(NetworkTest):
     def check_matrix(self):
         m1, m2, m3 = self.machines
         image, outsider = self.push("plain:1"), self.registry.machine
+        m2.exec("sh", "-c", "echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables")  # or no container reaches its own published port
         for machine in m1, m3:
             podman(machine, "run", "-d", "--name=plain", "--publish=8060:80", image)
         plain, lone = Container(m1, "plain"), Container(m3, "plain")

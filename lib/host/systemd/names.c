@@ -23,8 +23,8 @@
 #include "lib/host/systemd/state.h"
 #include "lib/host/systemd/systemd.h"
 #include "lib/unit/options/names.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 
 enum { OWNER_MAX_BYTES = 128 };
 constexpr uint64_t RETRY_MIN_US = US_PER_S;

@@ -23,8 +23,8 @@ typedef struct EndpointRecord {
          * machines reach only the ports that have a `local_number`. */
         const char *local_address;
         DomainClaims routes; /* the Domain= of the content that this copy runs */
-        StrList networks; /* those with Span=true, as lines of SpanMember (lib/unit/options/span.h) */
-        bool is_silent;   /* it has no Port=, has just started, and listens on no TCP port yet */
+        StrList networks;    /* those with Span=true, as lines of SpanMember (lib/unit/span.h) */
+        bool is_silent;      /* it has no Port=, has just started, and listens on no TCP port yet */
 } EndpointRecord;
 DECLARE_RECORD(EndpointRecord, endpoint_record)
 

@@ -16,8 +16,8 @@
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/options/update.h"
+#include "lib/unit/span.h"
 #include "lib/unit/unit-name.h"
 
 bool record_machine_id_is_valid(const char *text) {

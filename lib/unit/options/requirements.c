@@ -35,10 +35,10 @@
 #include "lib/unit/options/memory.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/secret.h"
-#include "lib/unit/options/span.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/span.h"
 #include "lib/unit/unit-name.h"
 
 enum {

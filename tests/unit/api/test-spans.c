@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 

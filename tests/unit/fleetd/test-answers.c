@@ -561,7 +561,7 @@ START_TEST(test_a_network_is_followed_while_a_unit_names_it) {
         ck_assert(!answers_have_elsewhere(f.answers, "other.container"));
 
         /* Each short name has its last containers saved. */
-        rig_set(&f.rig, "endpoint/db/m1/db.container", NULL);
+        rig_remove(&f.rig, "endpoint/db/m1/db.container");
         ck_assert(!answer_has("n5.net", " db,") && answer_has("n5.net.saved", "126 db,"));
         run_container("db.container", "5 a.network 10.32.160.124 db,systemd-db", lease);
         ck_assert(answer_has("n5.net.saved", "124 db,") && !answer_has("n5.net.saved", "126"));

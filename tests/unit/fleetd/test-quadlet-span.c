@@ -6,7 +6,9 @@
 #include "programs/quadlet/span.h"
 #include "tests/unit/fault.h"
 
-#define SPANS "[X-Fleet]\nSpan=true\n"
+#define SPANS        "[X-Fleet]\nSpan=true\n"
+#define THRICE(text) text text text
+#define ALIASES(a)   "alias=" a "1,alias=" a "2,alias=" a "3,alias=" a "4,"
 
 /* Returns the adapted file of source `i`, or the refusal. The unit is host 62 of machine 1 in
  * open.network, which has the number 5, and in closed.network, which has 6. */
@@ -58,6 +60,10 @@ START_TEST(test_what_a_spanning_container_gets) {
                 { "a.container", "Network=open.network:alias=$A", "is no name", "\n" },
                 { "a.container", "Network=open.network\nNetwork=local.network", "would hide",
                   "\n" },
+                { "a.container",
+                  "Network=open.network:" ALIASES("a") ALIASES("b") ALIASES("c") ALIASES("d"),
+                  "maximum of 16", "\n" },
+                { "a.container", THRICE(THRICE("Network=open.network\n")), "maximum of 8", "\n" },
                 { "a_.container", "Network=open.network", "rename it", "\n" },
         };
 

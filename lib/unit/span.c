@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/options/span.h"
+#include "lib/unit/span.h"
 
 #include <arpa/inet.h>
 
