@@ -237,9 +237,7 @@ static int write_overruled(UpdatesCall *self, UpdateRecord *other) {
         self->has_stopped_other |= was_active || other->owner;
         if (update_overrule(other, &self->asked) < 0)
                 return -ENOMEM;
-        if (was_active && !update_is_active(other) &&
-            update_inherit_dependents(self->own, other) < 0)
-                return -ENOMEM;
+
         put_update(&self->call, other);
         if (was_active && !update_is_active(other) && other->set && other->progress.release > 0 &&
             self->n_superseded < ELEMENTSOF(self->superseded)) {

@@ -16,6 +16,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
+#include "lib/unit/unit-name.h"
 
 /* --- the list --- */
 
@@ -190,6 +191,10 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                 change->differs |= unit_state_is_newer(&states[i]) &&
                                    !streq(states[i].hash, change->becomes);
                 change->is_stale |= states[i].is_stale;
+                /* Its request will end the mark. */
+                if (states[i].due.had_passed && states[i].machine_id &&
+                    (change->is_global || unit_name_is_instance(change->name)))
+                        xstrlist_add_once(&change->left_down, states[i].machine_id);
                 change->is_stopped |= states[i].is_stopped;
                 change->is_skipped |= unit_state_is_skipped(&states[i]);
         }
@@ -407,6 +412,14 @@ bool change_keeps_running(const Change *change, bool runs_jobs) {
 bool change_is_requested(const Change *change) {
         return change->file && change->desired != JOB_STATE_INACTIVE &&
                change_needs_request(change) && change->kind != CHANGE_PRUNE;
+}
+
+char *change_find_service_of_socket(const Change *change) {
+        char *activated = NULL;
+
+        if (change->file && streq(strrchr(change->name, '.'), ".socket"))
+                must(unit_activates(change->file, change->name, &activated));
+        return activated;
 }
 
 bool change_names_machine(const Change *change) {

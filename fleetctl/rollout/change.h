@@ -99,7 +99,7 @@ typedef struct Change {
         const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */
-        StrList left_down;        /* owned; as in Unit, without machines that have gone */
+        StrList left_down;        /* owned; as in Unit, with due copies, without lost machines */
         const Unit *listed;       /* the snapshot's record, which has those too; or NULL */
 
         /* Found by apply. */
@@ -262,6 +262,9 @@ static inline bool change_skips_version(const Change *change) {
 
 /* Is the unit loaded or started with `file`, by a new request? */
 bool change_is_requested(const Change *change);
+
+/* The owned name of the service that a socket activates; NULL for other units. */
+char *change_find_service_of_socket(const Change *change);
 
 /* Does `file`, which must not be NULL, have MachineID=? */
 bool change_names_machine(const Change *change);

@@ -31,11 +31,11 @@ Copy *copies_find(const Copies *copies, CopyStage stage) {
 }
 
 const Copies *step_awaited(const Step *step) {
-        const bool awaits_users = step->users.n_items > 0 && step->others.n_items > 0 &&
-                                  !copies_find(&step->copies, STAGE_AWAITED) &&
-                                  !copies_find(&step->copies, STAGE_FAILED);
+        const bool awaits_dependent = step->dependents.n_items > 0 && step->others.n_items > 0 &&
+                                      !copies_find(&step->copies, STAGE_AWAITED) &&
+                                      !copies_find(&step->copies, STAGE_FAILED);
 
-        return step->state == STEP_PREPARING || step->state == STEP_RESTORING || awaits_users
+        return step->state == STEP_PREPARING || step->state == STEP_RESTORING || awaits_dependent
                        ? &step->others
                        : &step->copies;
 }
@@ -125,6 +125,23 @@ size_t step_count_machines(const Step *step) {
 
 Copy *step_copy(const Step *step, size_t i_machine) {
         return &step->copies.items[i_machine * copies_per_machine(step)];
+}
+
+Copy *step_find_copy(const Step *step, const char *machine) {
+        for (size_t i = 0; step && i < step_count_machines(step); i++)
+                if (streq(step_copy(step, i)->wait.unit.machine_id ?: machine, machine))
+                        return step_copy(step, i);
+        return NULL;
+}
+
+bool step_fail_copy(const Step *step, const char *machine) {
+        Copy *copy = step_find_copy(step, machine);
+
+        if (copy) {
+                copy->stage = STAGE_FAILED;
+                copy->wait.end = WAIT_END_FAILED;
+        }
+        return copy;
 }
 
 void step_add_machine(Step *step, const char *machine, Health health) {

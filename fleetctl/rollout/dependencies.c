@@ -39,8 +39,7 @@ static bool search(Step *step, const Step *goal) {
         return false;
 }
 
-/* Does the step wait for `goal`, directly or through others? */
-static bool leads_to(const Rollout *rollout, Step *step, const Step *goal) {
+bool rollout_leads_to(const Rollout *rollout, Step *step, const Step *goal) {
         FOREACH_STEP (other, rollout)
                 other->is_visited = false;
         return search(step, goal);
@@ -49,22 +48,9 @@ static bool leads_to(const Rollout *rollout, Step *step, const Step *goal) {
 bool rollout_is_in_cycle(const Rollout *rollout, const Step *step) {
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
                 if (dependency->step->state == STEP_WAITING &&
-                    leads_to(rollout, dependency->step, step))
+                    rollout_leads_to(rollout, dependency->step, step))
                         return true;
         return false;
-}
-
-void rollout_mark_awaiting_jobs(const Rollout *rollout) {
-        FOREACH_STEP (step, rollout)
-                step->awaits_job = step_is_gate(step, rollout->policy) && step->state != STEP_DONE;
-        for (bool any = true; any;) {
-                any = false;
-                FOREACH_STEP (step, rollout)
-                        for (size_t i = 0; i < step->n_dependencies; i++)
-                                if (step->state == STEP_WAITING && !step->awaits_job &&
-                                    step->dependencies[i].step->awaits_job)
-                                        any = step->awaits_job = true;
-        }
 }
 
 /* --- order --- */
@@ -144,7 +130,7 @@ static void put_job_first(const Rollout *rollout, Step *job, Step *other) {
         /* A backup may need the data that the first start makes. */
         if (other->change->kind != CHANGE_CREATE)
                 drop_order(job, other);
-        if (!leads_to(rollout, job, other))
+        if (!rollout_leads_to(rollout, job, other))
                 add(other, (Dependency){ job, !step_is_gate(other, rollout->policy) });
 }
 
@@ -196,7 +182,7 @@ static void find_pulled_conflicts(const Rollout *rollout, Step *step) {
                         if (other->service != step->service &&
                             (names_conflict(job, *name, other->change->name) ||
                              names_conflict(other->change->file, other->change->name, *name)) &&
-                            !leads_to(rollout, step, other))
+                            !rollout_leads_to(rollout, step, other))
                                 add(other, (Dependency){ step, .is_stopped = true });
         }
 }
@@ -226,7 +212,7 @@ static void await_heir(const Rollout *rollout, Step *step, Step *heir) {
         FOREACH_STEP (other, rollout)
                 if (other->service == step->service && health_is_up(other->change->health))
                         bypass(heir, other);
-        if (!leads_to(rollout, heir, step))
+        if (!rollout_leads_to(rollout, heir, step))
                 add_awaited(step, heir);
 }
 
@@ -302,7 +288,7 @@ static void add_reported(const Rollout *rollout, Step *step, const char *name, b
                 other->has_running_users = true;
         if (is_needed && start_on_one_machine(step, other))
                 add(step, (Dependency){ other, .must_succeed = true });
-        else if (other && !other->change->is_global && !leads_to(rollout, other, step))
+        else if (other && !other->change->is_global && !rollout_leads_to(rollout, other, step))
                 add(step, (Dependency){ other });
 }
 
@@ -338,11 +324,48 @@ static void find_ties(const Rollout *rollout, Step *step) {
         step->n_dependencies = n_kept;
 }
 
+/* --- steps that share their turns --- */
+
+/* Is it something that the step waits for, and that has no part in the leader's turns? */
+static bool is_apart(const Dependency *dependency, const Step *step, const Step *leader) {
+        const Step *other = dependency->step;
+
+        FOREACH_DEPENDENT (copy, &other->dependents)
+                if (copy->own == step)
+                        return false;
+        return other->service != leader->service && other->service != step->service;
+}
+
+/* The leader then waits for all that the step waits for, such as a migration. */
+void rollout_link_follower(const Rollout *rollout, Step *leader, Step *step) {
+        Dependency *known = NULL;
+
+        /* Instances are not replaced in the order of their machines. */
+        if (step_follows(step, leader) || step->service->group == leader->service->group ||
+            (step->change->is_global && leader->global.phase == GLOBAL_NONE) ||
+            rollout_leads_to(rollout, leader, step))
+                return;
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (is_apart(dependency, step, leader) &&
+                    rollout_leads_to(rollout, dependency->step, leader))
+                        return;
+        FOREACH_IN_ARRAY (Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (dependency->step == leader)
+                        known = dependency;
+                else if (is_apart(dependency, step, leader))
+                        add(leader, (Dependency){ dependency->step, dependency->must_succeed });
+        if (known)
+                known->leads = known->must_succeed = true;
+        else
+                add(step, (Dependency){ leader, .must_succeed = true, .leads = true });
+        step->n_leaders++;
+}
+
 /* --- units that must not start yet --- */
 
 /* Makes `step` wait for a staged unit that it would pull in, unless that forms a cycle. */
 static void add_pulled(const Rollout *rollout, Step *step, Step *pulled) {
-        if (step && pulled && pulled->is_staged && !leads_to(rollout, pulled, step))
+        if (step && pulled && pulled->is_staged && !rollout_leads_to(rollout, pulled, step))
                 add(step, (Dependency){ pulled, .is_pulled = true });
 }
 

@@ -44,8 +44,8 @@ static bool had_better_content(const Step *step) {
         /* The former content might have worked again. A copy that has passed is better than that. */
         if (change->trouble == TROUBLE_MAY_END && step->failure != WAIT_END_NONE)
                 return true;
-        return step->service->is_replaced || step->is_early || change->runs || change->is_stopped ||
-               change->desired == JOB_STATE_LOADED;
+        return step->service->is_replaced || step->n_leaders > 0 || change->runs ||
+               change->is_stopped || change->desired == JOB_STATE_LOADED;
 }
 
 bool step_can_revert(const Step *step, const RolloutPolicy *policy) {

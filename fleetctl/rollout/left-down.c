@@ -60,8 +60,8 @@ void left_down_done(LeftDown *list) {
         *list = (LeftDown){ 0 };
 }
 
-LeftState left_down_list_get(const LeftDown *list, const char *machine) {
-        const LeftState *state = find(list, machine);
+LeftState left_down_get(const Step *step, const char *machine) {
+        const LeftState *state = find(step->left_down, machine);
 
         return state ? *state : LEFT_NONE;
 }
@@ -74,7 +74,8 @@ static void remove_at(LeftDown *list, size_t i) {
         ARRAY_REMOVE(list->states, n_states, i);
 }
 
-void left_down_list_set(LeftDown *list, const char *machine, LeftState state) {
+void left_down_set(const Step *step, const char *machine, LeftState state) {
+        LeftDown *list = step->left_down;
         LeftState *known = find(list, machine);
 
         if (known && state == LEFT_NONE)
@@ -83,14 +84,6 @@ void left_down_list_set(LeftDown *list, const char *machine, LeftState state) {
                 *known = state;
         else if (list && machine && state != LEFT_NONE)
                 append(list, machine, state);
-}
-
-LeftState left_down_get(const Step *step, const char *machine) {
-        return left_down_list_get(step->left_down, machine);
-}
-
-void left_down_set(const Step *step, const char *machine, LeftState state) {
-        left_down_list_set(step->left_down, machine, state);
 }
 
 bool left_down_has(const Step *step, const char *machine) {
@@ -175,8 +168,8 @@ size_t left_down_least_for(size_t n_down, LeftStop stop) {
         return n_down + stop.n_stopped - (stop.n_stopped < stop.n_running);
 }
 
-StrList left_down_list_to_store(const LeftDown *list) {
-        return (StrList){ list->machines.items, MIN(list->machines.n_items, LEFT_DOWN_MAX) };
+static StrList cut(const StrList *machines) {
+        return (StrList){ machines->items, MIN(machines->n_items, LEFT_DOWN_MAX) };
 }
 
 /* An instance is listed for the updates of the units that it needs. Any other is listed in a revert,
@@ -196,10 +189,10 @@ StrList left_down_to_store(const Step *step) {
         const Change *change = step->change;
 
         if (step->left_down)
-                return left_down_list_to_store(step->left_down);
+                return cut(&step->left_down->machines);
         if (lists_instance(step))
                 return (StrList){ (char **)&change->current->machine_id, 1 };
-        return left_down_list_to_store(&(LeftDown){ change->left_down });
+        return cut(&change->left_down);
 }
 
 bool left_down_is_over(const Step *step) {
@@ -207,5 +200,5 @@ bool left_down_is_over(const Step *step) {
                 return step->left_down->machines.n_items == 0;
         return (step->state == STEP_DONE ||
                 (step->state == STEP_REVERTED && !step->change->is_global)) &&
-               !step->is_unlisted && left_down_to_store(step).n_items > 0;
+               left_down_to_store(step).n_items > 0;
 }

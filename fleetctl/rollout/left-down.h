@@ -45,8 +45,6 @@ void left_down_adopt(LeftDown *list, const StrList *stored);
 void left_down_done(LeftDown *list);
 
 /* Get or set the state of a machine's copy. `machine` is copied. */
-LeftState left_down_list_get(const LeftDown *list, const char *machine);
-void left_down_list_set(LeftDown *list, const char *machine, LeftState state);
 LeftState left_down_get(const Step *step, const char *machine);
 void left_down_set(const Step *step, const char *machine, LeftState state);
 
@@ -78,7 +76,6 @@ size_t left_down_least_for(size_t n_down, LeftStop stop);
 
 /* The list for the step's next request. Borrowed. */
 StrList left_down_to_store(const Step *step);
-StrList left_down_list_to_store(const LeftDown *list);
 
 /* May the verdict on the step empty the stored list? */
 bool left_down_is_over(const Step *step);

@@ -6,7 +6,7 @@
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/activation.h"
+#include "lib/unit/unit-name.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -17,7 +17,7 @@ void rollout_done(Rollout *rollout) {
         }
         for (size_t i = 0; i < rollout->n_services; i++)
                 free(rollout->services[i].name);
-        users_done(&rollout->users);
+        dependents_done(&rollout->dependents);
         hash_map_done(&rollout->steps_by_name);
         hash_map_done(&rollout->services_by_name);
         free(rollout->steps);
@@ -60,15 +60,6 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
 }
 
 /* --- steps --- */
-
-/* Returns an owned name, or NULL if the unit is no socket. */
-static char *find_service_of_socket(const Change *change) {
-        char *activated = NULL;
-
-        if (change->file && streq(strrchr(change->name, '.'), ".socket"))
-                must(unit_activates(change->file, change->name, &activated));
-        return activated;
-}
 
 /* Does the change put a running unit at risk? If so, all started units get a healthy period. */
 static bool raises_stakes(const Change *change) {
@@ -120,7 +111,7 @@ static size_t read_parallel(const Changes *changes, const char *name) {
 
 /* A pod stops its containers, and a socket its service. Returns their least `n_parallel`, or 0. */
 static size_t find_parallel_of_others(const Change *change, const Changes *changes) {
-        _cleanup_(freep) char *activated = find_service_of_socket(change);
+        _cleanup_(freep) char *activated = change_find_service_of_socket(change);
         size_t n_least = activated ? read_parallel(changes, activated) : 0;
 
         FOREACH_IN_ARRAY (char *, name, change->containers.items, change->containers.n_items) {
@@ -160,6 +151,31 @@ static void find_left_down(const Rollout *rollout, Step *step) {
                 xstrlist_add_once(&step->left_down->known, listed->left_down.items[i]);
 }
 
+static bool takes_turns(const Step *step) {
+        const Change *change = step->change;
+
+        if (change->predecessors.n_items > 0 || change->workload != change->former_workload ||
+            (change->workload != WORKLOAD_ON_DEMAND && !step_restarts_job(step) &&
+             (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED)))
+                return false;
+        if (change->is_global)
+                return step_restarts_by_machine(step);
+        return unit_name_is_instance(change->name) && change->current->machine_id &&
+               step->service->is_replaced;
+}
+
+static Reach reach_of(const Step *step, const RolloutPolicy *policy) {
+        if (!policy->is_update || policy->no_block ||
+            unit_desired(step->change->current) == JOB_STATE_INACTIVE)
+                return REACH_NONE;
+        if (takes_turns(step))
+                return REACH_TURNS;
+        /* A job's run restarts nothing, but its stop or restart does. */
+        if (step->change->workload == WORKLOAD_JOB && policy->runs != RUNS_MAY_END)
+                return step->change->run == JOB_RUN_ENDED ? REACH_ONCE : REACH_NONE;
+        return step_restarts(step) && !step->keeps_running ? REACH_ONCE : REACH_NONE;
+}
+
 static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         const RolloutPolicy *policy = rollout->policy;
         Step *step = &rollout->steps[rollout->n_steps];
@@ -185,6 +201,7 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
             !step->keeps_running && change->predecessors.n_items == 0)
                 r = global_init(step, policy);
         find_left_down(rollout, step);
+        step->reach = reach_of(step, policy);
         /* Skip restarts of single copies of a global unit, which all have the same name. */
         if (r == 0 && !change->machine)
                 r = hash_map_put(&rollout->steps_by_name, &step->node, change->name);
@@ -205,7 +222,7 @@ static void join_group(const Rollout *rollout, const Step *step, const char *nam
 /* Groups services that stop together: a pod with its containers, a socket with its service. */
 static void find_group(const Rollout *rollout, const Step *step) {
         const Change *change = step->change;
-        _cleanup_(freep) char *activated = find_service_of_socket(change);
+        _cleanup_(freep) char *activated = change_find_service_of_socket(change);
 
         if (!step->service->is_replaced)
                 return;
@@ -242,7 +259,10 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                 service->n_serving += health_is_up(step.health) &&
                                       step.change->kind != CHANGE_PRUNE &&
                                       step.change->workload != WORKLOAD_JOB;
-                has_stakes |= raises_stakes(step.change);
+                /* It may go down again with the unit that it needs. */
+                has_stakes |= raises_stakes(step.change) ||
+                              (policy->is_update && step.change->is_stopped &&
+                               change_expectation(step.change) == EXPECT_START);
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
                 r = add_step(rollout, &changes->items[i], has_stakes);

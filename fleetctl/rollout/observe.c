@@ -5,11 +5,8 @@
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
-#include "lib/unit/oneshot.h"
-#include "lib/unit/unit-name.h"
 
-static const char why_blocked[] =
-        "it cannot run beside another started service, because of Conflicts= in [Unit]; remove that line, or stop one of the two";
+#include "lib/unit/unit-name.h"
 
 /* One poll of the states. */
 typedef struct Observer {
@@ -82,8 +79,7 @@ void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *re
 
         FOREACH_STEP (step, rollout)
                 has_waiting |= step->state == STEP_WAITING;
-        FOREACH_IN_MAP (const UserService, service, &rollout->users.services, node)
-                name_add_family(service->node.key, ret_prefixes);
+
         FOREACH_STEP (step, rollout) {
                 const StrList *containers = &step->change->containers;
 
@@ -106,7 +102,6 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(observer->states, unit->name, unit->machine_id);
         HealthVerdict verdict = { HEALTH_WAITING };
-        bool is_blocked;
 
         if (state)
                 verdict = unit_state_health(state, expectation_of(copy));
@@ -122,16 +117,11 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         }
         copy->was_seen |= state != NULL;
 
-        is_blocked = state && state->stop_cause == STOP_CAUSE_BLOCKED;
-        /* Such a oneshot has done its work, and its revert would run the former version. */
-        if (is_blocked && !step->is_needed && step->change->file &&
-            unit_is_remaining_oneshot(step->change->file))
+        /* Another unit has taken it down, so the last read judges it (run/check.c). */
+        if (state && state->due.state != DUE_NONE && state->is_stopped)
                 return;
-        if (is_blocked)
-                verdict = (HealthVerdict){ HEALTH_FAILED, why_blocked };
         /* systemd may be restarting the unit along with another; wait to find out. */
-        if (verdict.health == HEALTH_FAILED && state->is_stopped && copy->stage == STAGE_PASSED &&
-            !is_blocked)
+        if (verdict.health == HEALTH_FAILED && state->is_stopped && copy->stage == STAGE_PASSED)
                 await_again(observer, copy);
         else if (verdict.health == HEALTH_FAILED) {
                 observer->on_failure(state, verdict.why, observer->userdata);

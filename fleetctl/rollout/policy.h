@@ -13,8 +13,8 @@ typedef enum RolloutOrder {
         /* Instances of one template are updated in turn, and a unit waits for the units that it needs
          * or is After=. Each request names the content that it replaces. */
         ROLLOUT_BY_DEPENDENCIES,
-        /* Instances are updated in turn, each batch after the previous one has ended. All other changes
-         * go into the first request, so that all are made or none. */
+        /* Instances are updated in turn. All other changes go into the first request, so that all
+         * are made or none. */
         ROLLOUT_BY_TEMPLATE,
         ROLLOUT_BY_COMMAND_LINE, /* likewise, but all units go in turn, in the list's order */
 } RolloutOrder;

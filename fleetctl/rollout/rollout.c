@@ -13,7 +13,7 @@
 static bool is_unsteady(const Step *step) {
         const Health before = step->change->health;
 
-        if (step->global.phase == GLOBAL_NONE && users_are_left_down(step))
+        if (step->global.phase == GLOBAL_NONE && turn_has_left_down(step))
                 return true;
         if (step->change->is_global)
                 return left_down_has(step, step->change->machine);
@@ -59,12 +59,12 @@ static void count_down(Service *group, const Change *change) {
 static void share_failures(const Step *step, const RolloutPolicy *policy) {
         if (step->global.phase == GLOBAL_NONE && policy_reverts(policy) &&
             !step->service->has_failed && step->state != STEP_WAITING &&
-            step_follows(step, step_goes_back))
+            turn_follows(step, step_goes_back))
                 step->service->has_failed = step->service->is_blameless = true;
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies) {
                 const Service *needed = dependency->step->service;
 
-                if (needed->has_lost_user && step->service->has_failed)
+                if (needed->has_lost_dependent && step->service->has_failed)
                         continue;
                 if (step->went_along && dependency->is_tied && needed != step->service &&
                     needed->has_failed && (dependency->must_succeed || step->service->has_failed))
@@ -103,7 +103,7 @@ static void note_first_copy(const Step *step, const RolloutPolicy *policy) {
 }
 
 static void count(Rollout *rollout) {
-        users_settle(&rollout->users);
+        turn_settle(&rollout->dependents, rollout->policy);
         mark_unsteady(rollout);
         FOREACH_STEP (step, rollout)
                 share_failures(step, rollout->policy);
@@ -213,12 +213,11 @@ static void share_failures_of_heirs(Rollout *rollout) {
         }
 }
 
-/* May a step that has one copy stop it now, as far as users are concerned? */
-static UsersRoom find_room(Step *step, const RolloutPolicy *policy) {
+/* May a step that has one copy stop it now, as far as dependents are concerned? */
+static TurnRoom find_room(Step *step, const RolloutPolicy *policy) {
         if (step->global.phase != GLOBAL_NONE || policy->names_machines)
-                return USERS_FIT;
-        return users_find_room(step,
-                               (MachineRange){ step->change->machine, step->change->machine });
+                return ROOM_FREE;
+        return turn_find_room(step, (MachineRange){ step->change->machine, step->change->machine });
 }
 
 /* Reverts the remaining instances of failed services. Running instances are reverted `n_parallel` at a
@@ -238,9 +237,9 @@ static void revert_others(Rollout *rollout) {
                     (!has_succeeded(step) && step->state != STEP_DEFERRED) ||
                     !step_can_revert(step, rollout->policy))
                         continue;
-                if (!users_ask_for(step, rollout->policy) &&
-                    ((is_at_stake && group->n_busy >= step->n_parallel) ||
-                     step_is_following(step) || find_room(step, rollout->policy) != USERS_FIT))
+                if (!turn_asks_for(step, rollout->policy) &&
+                    ((is_at_stake && group->n_busy >= step->n_parallel) || turn_is_led(step) ||
+                     find_room(step, rollout->policy) != ROOM_FREE))
                         continue;
                 step_revert(step);
                 group->n_busy++;
@@ -257,7 +256,7 @@ static void revert_under_way(Rollout *rollout, Requests *requests) {
                 return;
         FOREACH_STEP (step, rollout) {
                 if (step->state != STEP_UNDER_WAY || step->question != QUESTION_NONE ||
-                    !step_is_accepted(step))
+                    !step_is_accepted(step) || step->global.is_held)
                         continue;
                 if (step->global.phase != GLOBAL_NONE)
                         global_revert(step, policy, requests);
@@ -301,14 +300,14 @@ static bool has_turn(const Step *step, const RolloutPolicy *policy) {
 }
 
 static bool is_due(Step *step, const RolloutPolicy *policy) {
-        if (step->global.phase != GLOBAL_NONE && step_is_following(step))
+        if (step->global.phase != GLOBAL_NONE && turn_is_led(step))
                 return false;
         if (policy->no_block || step->change->is_begun ||
             (step->change->kind == CHANGE_CREATE && !step->is_staged &&
              step->change->predecessors.n_items == 0))
                 return true;
         return !waits_for(step, policy, false) && has_turn(step, policy) &&
-               find_room(step, policy) == USERS_FIT;
+               find_room(step, policy) == ROOM_FREE;
 }
 
 static LeftStop count_copies(const Rollout *rollout, const Step *next) {
@@ -345,52 +344,44 @@ static void spare_running_copies(Rollout *rollout) {
         }
 }
 
-/* Leaves a step alone if it would stop a user of which too many copies are down. Those may yet pass
- * while another step is under way. */
-static void spare_users(Rollout *rollout) {
+/* Leaves a step alone if it would stop a dependent of which too many copies are down. Those may yet
+ * pass while another step is under way. */
+static void spare_dependents(Rollout *rollout) {
         const RolloutPolicy *policy = rollout->policy;
         Step *spared = NULL;
 
-        if (rollout->users.copies.n_items == 0 || any_step(rollout, step_is_under_way))
+        if (rollout->dependents.copies.n_items == 0 || any_step(rollout, step_is_under_way))
                 return;
         FOREACH_STEP (step, rollout) {
                 if (step->state != STEP_WAITING || waits_for(step, policy, false) ||
                     !has_turn(step, policy))
                         continue;
-                if (step->change->is_begun || find_room(step, policy) == USERS_FIT)
+                if (step->change->is_begun || find_room(step, policy) != ROOM_NONE)
                         return;
                 spared = spared ?: step;
         }
         if (!spared)
                 return;
         spared->service->group->is_broken = true;
-        /* The users that are down may need the former content of the copies that have passed. */
+        /* The dependents that are down may need the former content of the copies that have passed. */
         if (policy_reverts(policy))
-                spared->service->has_failed = spared->service->has_lost_user = true;
+                spared->service->has_failed = spared->service->has_lost_dependent = true;
 }
 
 /* One pass over the steps that wait. */
 typedef struct Turn {
         Rollout *rollout;
         Requests *requests;
-        const Step *first; /* the first step begun in this pass, or NULL */
         size_t n_begun;
 } Turn;
 
 static void begin_step(Turn *turn, Step *step) {
         Rollout *rollout = turn->rollout;
 
-        step->order = ++rollout->n_begun;
-        /* A user that already follows another step must be able to follow this one, too. */
-        FOREACH_USER (user, &step->users)
-                if (step->is_early && user->own && user->own->global.is_held &&
-                    user->own->order < step->order)
-                        user->own->order = ++rollout->n_begun;
         step_begin(step, rollout->policy, rollout->changes, turn->requests);
         step->service->group->n_busy += step_is_under_way(step);
         note_first_copy(step, rollout->policy);
         step->is_beginning = step->state == STEP_UNDER_WAY;
-        turn->first = turn->first ? turn->first : step;
         turn->n_begun++;
 }
 
@@ -445,27 +436,50 @@ static void turn_begin(Turn *turn, Step *step) {
         }
 }
 
-/* Limits how many units `restart` begins at once. UpdateParallel= applies only within a service. */
+/* Limits how many units `restart` has under way. UpdateParallel= applies only within a service. */
 static bool turn_has_room(const Turn *turn, const Step *step) {
         const RolloutPolicy *policy = turn->rollout->policy;
+        size_t n = 0;
 
-        if (policy->order != ROLLOUT_BY_COMMAND_LINE || policy->no_block || !turn->first)
+        if (policy->order != ROLLOUT_BY_COMMAND_LINE || policy->no_block)
                 return true;
-        return turn->n_begun < step->n_parallel &&
-               (policy->parallel.is_given || turn->first->service == step->service);
+        FOREACH_STEP (other, turn->rollout) {
+                if (!step_is_under_way(other))
+                        continue;
+                if (!policy->parallel.is_given && other->service != step->service)
+                        return false;
+                n++;
+        }
+        return n < step->n_parallel;
 }
 
-/* Begins the steps of users that are down in their present version. */
-static void begin_early(Turn *turn) {
+static void begin_followers(Turn *turn) {
         FOREACH_STEP (step, turn->rollout)
-                if (step->state == STEP_WAITING && users_ask_for(step, turn->rollout->policy))
+                if (step->state == STEP_WAITING && turn_asks_for(step, turn->rollout->policy))
                         begin_step(turn, step);
 }
 
+static bool is_stopping_dependents(const Step *step) {
+        return step_is_under_way(step) && step->dependents.n_items > 0;
+}
+
+static bool is_going_by_machine(const Step *step) {
+        return step_is_under_way(step) && step->global.phase != GLOBAL_NONE;
+}
+
+/* A global step keeps its place from machine to machine, so no other may stop its dependents. */
+static bool keeps_dependents(const Step *step) {
+        return is_going_by_machine(step) && step->dependents.n_items > 0;
+}
+
 static void begin_plain(Turn *turn) {
+        const bool are_kept = any_step(turn->rollout, keeps_dependents);
+
         FOREACH_STEP (step, turn->rollout) {
                 if (step->state != STEP_WAITING || step->global.phase != GLOBAL_NONE ||
-                    step->change->predecessors.n_items > 0 || !is_due(step, turn->rollout->policy))
+                    step->change->predecessors.n_items > 0 ||
+                    (are_kept && step->dependents.n_items > 0) ||
+                    !is_due(step, turn->rollout->policy))
                         continue;
                 if (!turn_has_room(turn, step))
                         return;
@@ -473,19 +487,10 @@ static void begin_plain(Turn *turn) {
         }
 }
 
-static bool concerns_users(const Step *step) {
-        return step->users.n_items > 0 || step->as_user;
-}
-
-static bool is_busy_with_users(const Step *step) {
-        return step_is_under_way(step) && concerns_users(step);
-}
-
-/* A global step keeps its place from machine to machine, so it must share no users with another. */
 static bool global_has_room(const Rollout *rollout, const Step *step) {
         if (rollout->policy->order != ROLLOUT_BY_DEPENDENCIES)
                 return !any_step(rollout, step_is_under_way);
-        return !concerns_users(step) || !any_step(rollout, is_busy_with_users);
+        return step->dependents.n_items == 0 || !any_step(rollout, is_stopping_dependents);
 }
 
 /* Begins the global units that are updated machine by machine. */
@@ -518,12 +523,17 @@ static void break_cycle(Turn *turn) {
         const RolloutPolicy *policy = turn->rollout->policy;
         Step *best = NULL;
         int best_score = -1;
+        TurnRoom room;
 
         FOREACH_STEP (step, turn->rollout) {
                 int score;
 
                 if (step->state != STEP_WAITING || step_awaits_trial(step))
                         continue;
+                /* It only waits for dependents that are returning. */
+                if (!waits_for(step, policy, false) && has_turn(step, policy) &&
+                    find_room(step, policy) == ROOM_BUSY)
+                        return;
                 score = 8 * !waits_for(step, policy, true) + 4 * step_is_gate(step, policy) +
                         2 * has_turn(step, policy) + rollout_is_in_cycle(turn->rollout, step);
                 if (score > best_score) {
@@ -531,11 +541,13 @@ static void break_cycle(Turn *turn) {
                         best_score = score;
                 }
         }
-        if (best && find_room(best, policy) != USERS_FIT) {
+        room = best ? find_room(best, policy) : ROOM_BUSY;
+        if (room == ROOM_FREE)
+                turn_begin(turn, best);
+        else if (room == ROOM_NONE) {
                 best->state = STEP_LEFT;
                 turn->n_begun++;
-        } else if (best)
-                turn_begin(turn, best);
+        }
 }
 
 static void begin_turn(Rollout *rollout, Requests *requests) {
@@ -544,8 +556,9 @@ static void begin_turn(Rollout *rollout, Requests *requests) {
         const bool is_idle = !any_step(rollout, step_is_under_way);
         Turn turn = { .rollout = rollout, .requests = requests };
 
-        begin_early(&turn);
-        if (is_idle || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
+        begin_followers(&turn);
+        if (rollout->policy->order == ROLLOUT_BY_DEPENDENCIES ||
+            !any_step(rollout, is_going_by_machine))
                 begin_plain(&turn);
         if (turn.n_begun == 0 || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
                 begin_global(&turn);
@@ -606,7 +619,7 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                                (rollout->policy->is_rollback ||
                                 (rollout->policy->runs == RUNS_GATE && change->is_begun));
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items) {
-                if (request->kind == REQUEST_USER)
+                if (request->kind == REQUEST_DEPENDENT)
                         continue;
                 request->unit.awaits_runs = must_spare_runs(rollout->policy, request);
                 if (request->unit.starts_once)
@@ -636,8 +649,7 @@ static void advance_steps(Rollout *rollout, Requests *requests) {
         const RolloutPolicy *policy = rollout->policy;
 
         count(rollout);
-        if (rollout->users.copies.n_items > 0)
-                rollout_mark_awaiting_jobs(rollout);
+
         FOREACH_STEP (step, rollout) {
                 if (rollout->is_stopped)
                         advance_stopped(rollout, step);
@@ -652,9 +664,9 @@ static void advance_steps(Rollout *rollout, Requests *requests) {
 
 void rollout_decide(Rollout *rollout, Requests *requests) {
         advance_steps(rollout, requests);
-        /* Steps and those of their users wait for each other, whatever their order in the list. */
-        for (uint64_t clock = 0; requests->n_items == 0 && clock != rollout->users.clock;) {
-                clock = rollout->users.clock;
+        /* Steps and those of their dependents wait for each other, whatever their order in the list. */
+        for (uint64_t clock = 0; requests->n_items == 0 && clock != rollout->dependents.clock;) {
+                clock = rollout->dependents.clock;
                 advance_steps(rollout, requests);
         }
         if (rollout->is_stopped)
@@ -662,7 +674,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
 
         count(rollout);
         spare_running_copies(rollout);
-        spare_users(rollout);
+        spare_dependents(rollout);
         skip_blocked(rollout);
         share_failures_of_heirs(rollout);
         count(rollout);
@@ -741,7 +753,7 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
         if (!has_succeeded(step) || rollout->is_stopped) {
                 if (!is_awaited ||
                     (step->global.phase == GLOBAL_TAKING_BACK &&
-                     (left_down_count(step) > 0 || step->spared.service)) ||
+                     (left_down_count(step) > 0 || step->spared.copy)) ||
                     (rollout->is_stopped && !step->service->has_failed))
                         return VERDICT_NONE;
                 if (change->is_marked && !change_brings_content(change))

@@ -13,7 +13,7 @@
  * shows whether the new content works. Repeating a failed rollout thus breaks no further replica. */
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/rollout/users/users.h"
+#include "fleetctl/rollout/turn/turn.h"
 #include "lib/base/buf.h"
 
 /* A launched instance that is not a canary, and so keeps its content for now. It has no step, but while
@@ -36,8 +36,7 @@ typedef struct Rollout {
         size_t n_later;
         LeftDown *lists; /* owned array of `n_steps`, for Step.left_down */
         HashMap steps_by_name, services_by_name;
-        Users users;
-        size_t n_begun;         /* number of steps that have begun */
+        Dependents dependents;
         size_t n_turns;         /* number of decisions in which any step began */
         bool has_further_turns; /* steps were still waiting when the rollout stopped */
         bool is_stopped;        /* nothing more is requested */
@@ -56,19 +55,24 @@ typedef struct Rollout {
 /* The pace of a unit with these options. `has_stakes`: does the rollout put a running unit at risk? */
 UpdatePace rollout_pace(const RolloutPolicy *policy, const UpdateOptions *options, bool has_stakes);
 
-/* users/find.c: append the units that may be users of the steps; then fill Rollout.users, given their
- * services. `states` has all units of the steps' machines. Nothing is borrowed from either. */
-void rollout_list_needing(Rollout *rollout, const Page *states, StrList *ret_names);
-void rollout_find_users(Rollout *rollout, const Page *states, const Snapshot *services);
+/* dependents.c: find the copies that the steps restart, and the steps that follow others. `states` has
+ * all units of the steps' machines, and nothing is borrowed from it. */
+void rollout_find_dependents(Rollout *rollout, const Page *states);
 
-/* Note the users' states, which have facts. */
-void rollout_observe_users(Rollout *rollout, const Page *states, uint64_t now_s);
+/* Find a copy among them, or add it. */
+Dependent *rollout_add_dependent(Rollout *rollout, const char *name, const char *machine);
+
+/* Take over a read of their services, with facts. Returns whether a wait for one has an outcome. */
+bool rollout_observe_dependents(Rollout *rollout, Snapshot *services);
 
 /* dependencies.c: find the steps that each step waits for, and set Step.is_staged. */
 void rollout_find_dependencies(Rollout *rollout);
 
-/* Set Step.awaits_job. */
-void rollout_mark_awaiting_jobs(const Rollout *rollout);
+/* Let `step` follow `leader`, unless the order of the steps rules that out. */
+void rollout_link_follower(const Rollout *rollout, Step *leader, Step *step);
+
+/* Does the step wait for `goal`, directly or through others? */
+bool rollout_leads_to(const Rollout *rollout, Step *step, const Step *goal);
 
 /* Does the step wait for itself, through others? */
 bool rollout_is_in_cycle(const Rollout *rollout, const Step *step);
@@ -131,42 +135,13 @@ void rollout_observe_periods(const Rollout *rollout, const Page *states, uint64_
 void rollout_list_troubled(const Rollout *rollout, StrList *ret_prefixes);
 void rollout_find_unsteady(Rollout *rollout, const Page *states, uint64_t now_s);
 
-/* --- unwatched.c: unchanged services that systemd stopped along with changed ones. */
-
-/* After a rollout, append the services that were up before it and that it has not watched. Appends
- * nothing if the rollout has replaced nothing, or has left a unit failed. With `has_pruned`, appends
- * all that were up, since stopping a pruned unit may have stopped any of them. */
-void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
-
-/* Is the copy in the set of this deployment, and was it up in the snapshot? */
-bool rollout_ran_in_set(const Rollout *rollout, const Snapshot *snapshot, const UnitState *copy);
-
-/* A deployment has only the units that use its variables. Append the other running units of its set
- * that need one of its steps. */
-void rollout_list_users(const Rollout *rollout, const Snapshot *snapshot, StrList *ret_names);
-
-/* A service of the deployment's set that updates have left down with no copy running, or NULL. */
-const char *rollout_find_missing_user(const Rollout *rollout, const Snapshot *snapshot);
-
-/* Append the unchanged sockets and paths of services that had failed and are repaired; systemd may have
- * stopped them. They must wait for the end of the rollout: starting a socket stops its service, which
- * would cut the healthy period short. */
-void rollout_list_activators(const Rollout *rollout, StrList *ret_names);
-
-/* For each service in `names` that is not up in this later snapshot, make a change that starts it
- * or waits for it. Those among `activators` are started in any case, since a state that has kept
- * changing is reported late. `before` has the states from before the rollout. The changes borrow from
- * it, `names` and `snapshot`. */
-void unwatched_find_changes(const StrList *names, const StrList *activators, const Page *before,
-                            const Snapshot *snapshot, Changes *ret_changes);
-
 /* --- summary.c: describes which version runs where after a rollout. These append to `out`. */
 
 /* Lines for the units that did not end as they should, and a count of the units that did. */
 void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out);
 
 /* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine, and
- * for each service that its users have stopped. */
+ * for each service that its dependents have stopped. */
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out);
 
 /* The names of the units that were left alone, without a newline; nothing if there are none. */

@@ -6,7 +6,6 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/rollout/change.h"
 #include "fleetctl/rollout/policy.h"
-#include "lib/unit/unit-name.h"
 
 /* The result of a rollout. */
 typedef struct RolloutResult {
@@ -17,15 +16,13 @@ typedef struct RolloutResult {
         int error;          /* the first client error that stopped the rollout, or 0 */
         Diag why;           /* the message for `error` */
         StrList unfinished; /* owned: the services that are not as they should be */
-        StrList down;  /* owned: those with a copy that has failed by itself, and was left so */
-        StrList users; /* owned: services that were restarted with others, and have stayed down */
+        StrList down; /* owned: those with a copy that has failed by itself, and was left so */
 } RolloutResult;
 
 /* Free the lists. */
 static inline void rollout_result_done(RolloutResult *result) {
         strlist_done(&result->unfinished);
         strlist_done(&result->down);
-        strlist_done(&result->users);
 }
 
 /* Carry out the changes with cli->client. `snapshot` is the one given to changes_examine(). A unit is
@@ -34,35 +31,10 @@ static inline void rollout_result_done(RolloutResult *result) {
 [[nodiscard]] int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                               const RolloutPolicy *policy, RolloutResult *ret_result);
 
-/* Which copies of UpdateProgress.dependents are brought back. */
-typedef enum RecoveryScope {
-        RECOVER_AWAITED, /* those of UpdateProgress.awaited */
-        RECOVER_MISSING, /* also those of services that run nowhere */
-        RECOVER_ALL,     /* for the leader's retries */
-} RecoveryScope;
-
-enum { RECOVERY_E_DOWN = 1 }; /* a copy has not come back */
-
-/* Await these copies of `policy->update`, and start those that are down once more. Any copy that runs
- * or was stopped leaves the list. Returns 0; or RECOVERY_E_DOWN or a negative errno, with a message. */
-[[nodiscard]] int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope,
-                                  Diag *diag);
-
-/* Add the services among `changes` whose states name units that they have stopped by Conflicts=. */
-void rollout_list_excluding(const Changes *changes, const Page *states, StrList *services);
-
-/* The parts of an entry of that list. */
-typedef struct DependentName {
-        char unit[UNIT_NAME_MAX_BYTES + 1];
-        char machine[UNIT_NAME_MAX_BYTES + 1];
-        char hash[UNIT_HASH_BYTES];
-} DependentName;
-
-/* Split an entry. */
-DependentName dependent_name(const char *entry);
-
-/* Remove it from `dependents`, whose own item it may be, and from `awaited`. */
-void dependent_forget(UpdateProgress *progress, const char *entry);
+/* For a command that has nothing to change: fail if units are down because of its units, as
+ * rollout_run() would at its end. Prints nothing else. Returns likewise. */
+[[nodiscard]] int rollout_check(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
+                                const RolloutPolicy *policy, RolloutResult *ret_result);
 
 /* --- resume.c: continues a stored update that another process has begun. Pure. */
 

@@ -7,7 +7,7 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/users/users.h"
+#include "fleetctl/rollout/turn/turn.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
@@ -17,7 +17,8 @@ void step_done(Step *step) {
         unit_versions_done(&step->versions);
         free(step->dependencies);
         free(step->heirs);
-        free(step->users.items);
+        free(step->dependents.items);
+        free(step->as_dependent.items);
         free(step->global.upto);
 }
 
@@ -54,6 +55,22 @@ bool step_is_at_stake(const Step *step, const RolloutPolicy *policy) {
 
 static bool is_swap(const Step *step) {
         return step->change->predecessors.n_items > 0;
+}
+
+bool step_may_follow(const Step *step) {
+        const Change *change = step->change;
+
+        if (is_swap(step) || step->keeps_running || !left_down_applies(change) ||
+            (change->is_global && step->global.phase == GLOBAL_NONE))
+                return false;
+        return change->is_begun || (change->kind == CHANGE_CONTENT && step_restarts(step));
+}
+
+bool step_follows(const Step *step, const Step *leader) {
+        for (size_t i = 0; i < step->n_dependencies; i++)
+                if (step->dependencies[i].leads && step->dependencies[i].step == leader)
+                        return true;
+        return false;
 }
 
 /* This matters on a reload: if systemd does not find the running command in the new file, it skips the
@@ -220,7 +237,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
         /* A copy of a global unit that had failed before must not block the other copies. */
         step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
         left_down_note_request(step, step_copy(step, 0));
-        users_note_request(step, change->machine);
+        turn_note_request(step, change->machine);
 }
 
 static void carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -335,7 +352,7 @@ void step_revert(Step *step) {
         step->state = STEP_TO_REVERT;
         step->revert = REVERT_ALL;
         step->question = QUESTION_FORMER;
-        users_note_request(step, NULL);
+        turn_note_request(step, NULL);
 }
 
 static void fail(Step *step, const RolloutPolicy *policy, WaitEnd end) {
@@ -426,7 +443,7 @@ void step_continue_revert(Step *step) {
         step->state = STEP_REVERTING;
         step->revert = REVERT_ALL;
         step->global.phase = GLOBAL_NONE;
-        (void)users_retry(step);
+        (void)turn_revisit(step);
         if (change->kind != CHANGE_CONTENT)
                 return;
         step->former = change->current->options;
@@ -469,7 +486,7 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy, Requests 
         if (outcome != COPIES_OPEN && step->state != STEP_DONE)
                 left_down_note_outcomes(step);
         if (outcome == COPIES_PASSED && step->state == STEP_UNDER_WAY)
-                outcome = users_advance(step, policy, requests);
+                outcome = turn_advance(step, policy, requests);
         failed = copies_find(&step->copies, STAGE_FAILED);
         if (outcome == COPIES_OPEN)
                 step->state = STEP_UNDER_WAY;
@@ -495,7 +512,7 @@ static void advance_reverting(Step *step, const RolloutPolicy *policy, const Cha
         const CopiesOutcome outcome = copies_advance(is_restoring ? &step->others : &step->copies);
 
         if (outcome == COPIES_OPEN ||
-            (outcome == COPIES_PASSED && users_advance(step, policy, requests) == COPIES_OPEN))
+            (outcome == COPIES_PASSED && turn_advance(step, policy, requests) == COPIES_OPEN))
                 return;
         if (is_swap(step) && !is_restoring)
                 restore(step, changes, requests);

@@ -10,12 +10,11 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/versions.h"
 
+typedef struct Dependent Dependent;
+typedef struct Dependents Dependents;
 typedef struct LeftDown LeftDown;
 typedef struct Service Service;
 typedef struct Step Step;
-typedef struct User User;
-typedef struct Users Users;
-typedef struct UserUnit UserUnit;
 
 /* The progress of a copy. */
 typedef enum CopyStage {
@@ -42,10 +41,10 @@ typedef struct Copy {
         bool was_seen;       /* a machine has reported it */
         bool is_started;     /* the step's request starts it, if it is not running */
         bool was_deferred;
-        bool is_proven;    /* its content passed before, so a lost machine is no failure */
-        uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
-        uint64_t up_us;    /* since when that wait has seen it up; or 0 */
-        User *user;        /* borrowed, if it is awaited as a user; else NULL */
+        bool is_proven;       /* its content passed before, so a lost machine is no failure */
+        uint64_t since_us;    /* for await.c: when the wait for it began; 0 = not yet */
+        uint64_t up_us;       /* since when that wait has seen it up; or 0 */
+        Dependent *dependent; /* borrowed, if the step has restarted it as one; else NULL */
 } Copy;
 
 /* An owned array. */
@@ -119,6 +118,7 @@ typedef struct Dependency {
         bool is_stopped; /* the other step's start would stop the waiting unit */
         bool is_pulled;  /* starting the waiting unit would start this one too early */
         bool is_tied;    /* both start on one machine, so they may share a request */
+        bool leads;      /* the waiting step takes its turns as part of this one's (turn/) */
 } Dependency;
 
 /* The progress of a global unit's replacement (global/). */
@@ -148,7 +148,7 @@ typedef struct Global {
         size_t i_failed, n_failed; /* the range of machines where the update failed */
         size_t n_touched;          /* `n_reached` at the time of the failure */
         bool is_way_back;          /* the step takes an update back */
-        bool is_held; /* its next turn waits for the step that it follows (users/users.h) */
+        bool is_held;              /* its next turn waits for the step that it follows (turn/) */
 } Global;
 
 /* The update options of a unit, after the flags. `n_parallel` is as in UpdateOptions, and the other
@@ -159,17 +159,24 @@ typedef struct UpdatePace {
         size_t n_parallel;
 } UpdatePace;
 
-/* Copies of users (users/users.h). */
-typedef struct UserList {
-        User **items; /* owned array of borrowed copies */
+/* An owned array of borrowed copies (turn/dependents.h). */
+typedef struct DependentList {
+        Dependent **items;
         size_t n_items;
-} UserList;
+} DependentList;
 
-/* A user whose running copies a step may not stop. */
+/* What the step's requests do to the units that need its unit. */
+typedef enum Reach {
+        REACH_NONE,
+        REACH_ONCE,  /* they restart them, and may be followed by steps that repair them */
+        REACH_TURNS, /* they restart them copy by copy, so each turn awaits them */
+} Reach;
+
+/* A dependent service whose running copies a step may not stop. */
 typedef struct Spared {
-        const char *service; /* borrowed; NULL if there is none */
-        size_t n_needed;     /* the --parallel that would allow it */
-        bool is_final;       /* the step has failed for this, so its revert does not reset it */
+        const Dependent *copy; /* one of them; NULL if there is none */
+        size_t n_needed;       /* the --parallel that would allow it */
+        bool is_final;         /* the step has failed for this, so its revert does not reset it */
 } Spared;
 
 /* The rollout of one unit's change. */
@@ -187,20 +194,21 @@ struct Step {
         StepQuestion question;
         StepReport report;
         Copies copies; /* for each machine: the unit, then its containers */
-        Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING, or users */
-        UserList users;
-        Users *all_users;      /* borrowed; set if it has users */
-        UserUnit *as_user;     /* borrowed; set if its unit is a user of another step */
-        const char *lost_user; /* borrowed: the user that has made it fail, or NULL */
+        Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING, or dependents */
+        Reach reach;
+        DependentList dependents;   /* with REACH_TURNS */
+        DependentList as_dependent; /* the copies of its own unit */
+        size_t n_leaders;           /* how many steps it follows */
+        const char *lost_dependent; /* borrowed: the unit that has made it fail, or NULL */
         Spared spared;
-        size_t order; /* 1 for the first step that has begun, and so on */
         Global global;
         LeftDown
                 *left_down; /* borrowed; NULL unless the step restarts copies of a global service */
         Health health;      /* the unit's health as last seen before the change */
         WaitEnd failure;    /* how this unit itself failed; WAIT_END_NONE = it has not */
         UnitFile *former;   /* borrowed: the content to revert to */
-        /* If this unit is unloaded to make room for another step's revert, that step; else NULL. */
+        /* If this unit is unloaded to make room for another step's revert, that step. If it is unloaded
+ * for a unit that it conflicts with, its own. Else NULL. */
         const Step *gave_way_to;
         UnitVersions versions;             /* owned: read to find content to revert to, if needed */
         char former_hash[UNIT_HASH_BYTES]; /* hash of the old content, or "none" */
@@ -215,13 +223,9 @@ struct Step {
         bool is_beginning;   /* its change goes into the request that is being built */
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* running units of other steps need this unit */
-        bool is_needed;   /* at the beginning, a running unit needed it, with or without a step */
-        bool went_along;  /* it began in one request with a step that it depends on */
-        bool is_early;    /* it begins before a step that it needs has ended (users/early.c) */
-        bool awaits_job;  /* it is an unfinished job, or waits for one, even indirectly */
-        bool is_trial;    /* it has the deployment's best kind of check (trial.c) */
-        bool is_visited;  /* scratch of a search */
-        bool is_unlisted; /* it has passed, and has left the stored list of left-down.h */
+        bool went_along;        /* it began in one request with a step that it depends on */
+        bool is_trial;          /* it has the deployment's best kind of check (trial.c) */
+        bool is_visited;        /* scratch of a search */
 };
 
 /* The order of the steps within a service: each waits until all of earlier ranks have ended. */
@@ -249,10 +253,10 @@ struct Service {
         bool had_replicas; /* an instance was up when the rollout began */
         size_t n_serving;  /* the instances that were up then, are no jobs, and are not pruned */
         bool has_failed;
-        bool had_failed;      /* it failed before this process took the update over */
-        bool is_blameless;    /* it failed only because systemd stopped it or a dependency failed */
-        bool has_lost_user;   /* it has failed because a user has not come back */
-        bool awaits_trial;    /* in `group`: it waits until a step with `is_trial` has passed */
+        bool had_failed;   /* it failed before this process took the update over */
+        bool is_blameless; /* it failed only because systemd stopped it or a dependency failed */
+        bool has_lost_dependent; /* it has failed because a dependent has not come back */
+        bool awaits_trial;       /* in `group`: it waits until a step with `is_trial` has passed */
         const Step *unsteady; /* the running instance that is most likely to be failing, or NULL */
 
         /* Recomputed by each rollout_decide(). */
@@ -269,7 +273,7 @@ struct Service {
 typedef enum RequestKind {
         REQUEST_CHANGE, /* the step's own change */
         REQUEST_REVERT,
-        REQUEST_USER, /* the restart of one of its users */
+        REQUEST_DEPENDENT, /* the restart of one of its dependents */
         REQUEST_OTHER,
 } RequestKind;
 
@@ -278,7 +282,6 @@ typedef struct Request {
         Unit unit;
         Step *step;
         RequestKind kind;
-        const User *user; /* for REQUEST_USER */
 } Request;
 
 /* The requests to send, in order. A name may occur more than once. A zeroed list is empty. */
@@ -337,6 +340,10 @@ static inline bool step_restarts(const Step *step) {
                (change->kind == CHANGE_CONTENT &&
                 (change->difference == UNIT_CHANGE_RESTART || change->may_move));
 }
+
+/* Could the step take its turns as part of those of a unit that it needs? Does it, with this one? */
+bool step_may_follow(const Step *step);
+bool step_follows(const Step *step, const Step *leader);
 
 /* Has the request for the step's change, or to load its unit, been made? */
 static inline bool step_is_requested(const Step *step) {
@@ -449,6 +456,12 @@ void step_move_last_machine(Step *step, size_t i_machine);
 size_t step_count_machines(const Step *step);
 Copy *step_copy(const Step *step, size_t i_machine);
 
+/* The copy of the step's own unit on this machine, or NULL. `step` may be NULL. */
+Copy *step_find_copy(const Step *step, const char *machine);
+
+/* Fail that copy, whatever its wait has said. Returns false if there is none. */
+bool step_fail_copy(const Step *step, const char *machine);
+
 /* Does `file` have a condition that `other` lacks? Both may be NULL. */
 bool file_has_other_condition(const UnitFile *file, const UnitFile *other);
 
@@ -463,32 +476,3 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
 
 /* Set the stage of the copies on these machines without awaiting them: untouched, or passed earlier. */
 void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage);
-
-/* --- global/: the step of a running global unit, which gets its new content machine by machine. */
-
-/* Turn the step into one that proceeds machine by machine. Returns 0, or -EBADMSG if the cluster names
- * no valid former content. */
-[[nodiscard]] int global_init(Step *step, const RolloutPolicy *policy);
-
-/* As step_advance() and step_take_machines(). */
-void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
-
-/* Another unit has failed: if the update is between two contents, give its machines the former one. */
-void global_revert(Step *step, const RolloutPolicy *policy, Requests *requests);
-void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
-                          const Page *states);
-
-/* Is the step clearing away an unfinished update, because it brings a third content? */
-bool global_is_making_way(const Step *step);
-
-/* Does the machine have the content that the step brings? */
-bool global_has_reached(const Step *step, const char *machine);
-
-/* Will the step's next turns change the machine's content? Without `may_advance`, only turns that take
- * a content back count. */
-bool global_will_change(const Step *step, const RolloutPolicy *policy, const char *machine,
-                        bool may_advance);
-
-/* Check whether the step has copies that are not yet updated; record their current health. */
-bool global_is_observed(const Step *step);
-void global_observe(Step *step, const Page *states);

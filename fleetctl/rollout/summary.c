@@ -99,6 +99,10 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
         const Change *change = step->change;
         const char *gate = find_gate(step, policy);
 
+        if (step->gave_way_to == step) {
+                xbuf_printf(out, "%s unloaded again, because of Conflicts=", verb);
+                return;
+        }
         if (step->gave_way_to) {
                 xbuf_printf(out, "%s unloaded, to make room for the former version of %s", verb,
                             step->gave_way_to->change->name);
@@ -183,7 +187,7 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
                             name_new(step, policy).text);
         else if (ends_for_left_down(step))
                 xbuf_append_string(out, "is down on the machines that are named above");
-        else if (step->spared.service)
+        else if (step->spared.copy)
                 xbuf_printf(out, "has version %s on %zu of %zu machines",
                             name_new(step, policy).text, count_reached(step),
                             step_count_machines(step));
@@ -416,41 +420,41 @@ static void describe_left_down(const Step *step, MachineNames *names, Buf *out) 
 
 static bool has_global_failure(const Step *step) {
         return step->global.phase > GLOBAL_NEW && !step->service->had_failed &&
-               !step->spared.service && (!step->lost_user || step->global.n_failed > 0) &&
+               !step->spared.copy && (!step->lost_dependent || step->global.n_failed > 0) &&
                (step->state == STEP_FAILED || step->state == STEP_REVERTED ||
                 step->state == STEP_EXCUSED);
 }
 
-static void append_lost_machines(const Rollout *rollout, const char *service, MachineNames *names,
-                                 Buf *out) {
+static void append_lost_machines(const Rollout *rollout, const Dependent *spared,
+                                 MachineNames *names, Buf *out) {
         size_t n = 0;
 
-        FOREACH_USER (user, &rollout->users.copies) {
-                if (!streq(user->unit->service->node.key, service) || !user_is_left_down(user) ||
+        FOREACH_DEPENDENT (copy, &rollout->dependents.copies) {
+                if (!dependents_are_alike(copy, spared) || !dependent_is_left_down(copy) ||
                     n++ >= MACHINES_SHOWN_MAX)
                         continue;
                 xbuf_append_string(out, n > 1 ? ", " : ", and does not start on ");
-                machine_names_append(names, user->machine, out);
+                machine_names_append(names, copy->machine, out);
         }
         if (n > MACHINES_SHOWN_MAX)
                 xbuf_printf(out, " and %zu more", n - MACHINES_SHOWN_MAX);
 }
 
-static void describe_users(const Rollout *rollout, MachineNames *names, const char *prefix,
-                           Buf *out) {
+static void describe_dependents(const Rollout *rollout, MachineNames *names, const char *prefix,
+                                Buf *out) {
         const Service *last = NULL;
 
         FOREACH_STEP (step, rollout) {
-                if (step->lost_user)
+                if (step->lost_dependent)
                         xbuf_printf(out, "%s %s: %s needs it, and has failed after its restart\n",
-                                    prefix, step->change->name, step->lost_user);
-                if (!step->spared.service || step->service == last ||
+                                    prefix, step->change->name, step->lost_dependent);
+                if (!step->spared.copy || step->service == last ||
                     (step->state == STEP_DONE && !step->service->has_failed))
                         continue;
                 last = step->service;
                 xbuf_printf(out, "%s %s: %s needs it", prefix, step->service->name,
-                            step->spared.service);
-                append_lost_machines(rollout, step->spared.service, names, out);
+                            step->spared.copy->service.text);
+                append_lost_machines(rollout, step->spared.copy, names, out);
                 xbuf_append_string(out, ". So the machines where that runs are left alone");
                 if (!rollout->policy->is_take_back)
                         xbuf_printf(
@@ -462,7 +466,7 @@ static void describe_users(const Rollout *rollout, MachineNames *names, const ch
 }
 
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
-        describe_users(rollout, names, prefix, out);
+        describe_dependents(rollout, names, prefix, out);
         FOREACH_STEP (step, rollout) {
                 /* Only one of the steps that share a list. */
                 const bool is_left_down = ends_for_left_down(step) &&

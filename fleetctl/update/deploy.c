@@ -7,8 +7,7 @@
  * keeps the newer version, provided that this one passes its checks.
  *
  * While its database is down, a service fails with any version, and only a later try can tell which one
- * works. So the leader repeats the way back for the services that it has left down. It also retries
- * the copies that systemd has restarted with them, whatever the outcome of the deployment. */
+ * works. So the leader repeats the way back for the services that it has left down. */
 
 #include <sys/param.h>
 
@@ -87,13 +86,6 @@ static void store_kept(const Update *update, const Deployment *deployment, const
                 release_log_set_kept(update->cli, update->record.set, kept);
 }
 
-/* Returns as rollout_recover(). */
-static int recover(Update *update, RecoveryScope scope, Diag *diag) {
-        const RolloutPolicy policy = update_policy(update);
-
-        return rollout_recover(update->cli, &policy, scope, diag);
-}
-
 /* A service that cannot work may be starting just now, or be up between two crashes. */
 static bool is_still_pending(const Update *update, const Change *change) {
         return strlist_has(&update->record.progress.pending, service_name(change->name).text) &&
@@ -110,6 +102,16 @@ static void try_pending(const Update *update, const Changes *changes) {
                         change->kind = CHANGE_STATE;
                         change->is_tried = true;
                 }
+}
+
+/* A deployment that changes nothing has nothing to take back, so it is refused instead. */
+static int check_running(const Goal *goal, const Intent *intent, Diag *diag) {
+        _cleanup_(rollout_result_done) RolloutResult result = { 0 };
+
+        if (rollout_check(goal->update->cli, &intent->changes, &intent->cluster, &goal->policy,
+                          &result) == EXIT_OK)
+                return 0;
+        return diag_set(diag, result.error ?: -EHOSTDOWN, "%s", result.why.message);
 }
 
 static int check_goal(Goal *goal, Intent *intent, Diag *diag) {
@@ -130,8 +132,8 @@ static int check_goal(Goal *goal, Intent *intent, Diag *diag) {
         /* The way back is stored before anything changes. */
         r = update_save(goal->update, diag);
         if (r == 0 && changes_are_none(&intent->changes))
-                r = recover(goal->update, RECOVER_MISSING, diag);
-        return r == RECOVERY_E_DOWN ? -EHOSTDOWN : r;
+                r = check_running(goal, intent, diag);
+        return r;
 }
 
 static int find_goal(Goal *goal, Intent *ret_intent, Diag *diag) {
@@ -303,19 +305,6 @@ static void note_pending(Update *update, const Changes *changes) {
         record->progress.pending = pending;
 }
 
-/* For a pending service, the way back decides which version is started. */
-static int recover_others(Update *update, RecoveryScope scope, Diag *diag) {
-        UpdateProgress *progress = &update->record.progress;
-
-        for (size_t i = progress->dependents.n_items; i-- > 0;) {
-                const char *entry = progress->dependents.items[i];
-
-                if (strlist_has(&progress->pending, service_name(dependent_name(entry).unit).text))
-                        dependent_forget(progress, entry);
-        }
-        return recover(update, scope, diag);
-}
-
 /* Records the versions that are kept, and what the leader has to retry. Returns as check_taken_back(),
  * or another negative errno with a message. */
 static int end_way_back(Goal *goal, Diag *diag) {
@@ -337,11 +326,9 @@ static int end_way_back(Goal *goal, Diag *diag) {
 static void report_failure(Goal *goal) {
         Update *update = goal->update;
         const UpdateRecord *record = &update->record;
-        Diag diag = { 0 }, why = { 0 };
+        Diag diag = { 0 };
         const int r = end_way_back(goal, &diag);
 
-        if (recover_others(update, RECOVER_AWAITED, &why) == RECOVERY_E_DOWN)
-                (void)cli_fail("Unit %s", why.message);
         strlist_done(&update->result.unfinished);
         must(strlist_copy(record->progress.failed.n_items > 0 ? &record->progress.failed
                                                               : &record->services,
@@ -356,8 +343,7 @@ static void report_failure(Goal *goal) {
                 (void)cli_fail("The deployment has failed, and was taken back.");
 }
 
-/* Repeats the way back, unless an admin has completed another release since, or has begun one. That
- * release knows nothing of the dependent copies, so they are tried in any case. */
+/* Repeats the way back, unless an admin has completed another release since, or has begun one. */
 static int retry(Goal *goal) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         Update *update = goal->update;
@@ -375,8 +361,7 @@ static int retry(Goal *goal) {
                 way_back(goal);
         if (goal->stage >= GOAL_FAILED)
                 (void)end_way_back(goal, &diag);
-        if (!update_is_handed_over(update))
-                (void)recover_others(update, RECOVER_ALL, &diag);
+
         return EXIT_FAILED;
 }
 
@@ -384,9 +369,7 @@ static void schedule_retry(UpdateRecord *record) {
         const uint32_t pause_s = MIN(2 * record->retry_s, UPDATE_RETRY_MAX_S)
                                          ?: UPDATE_RETRY_FIRST_S;
 
-        record->retry_s = record->progress.pending.n_items + record->progress.dependents.n_items > 0
-                                  ? pause_s
-                                  : 0;
+        record->retry_s = record->progress.pending.n_items > 0 ? pause_s : 0;
         if (record->retry_s > 0)
                 record->n_tries = 1;
 }

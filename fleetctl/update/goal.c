@@ -29,23 +29,13 @@ int goal_read(Goal *goal, GoalFinder find, Intent *ret_intent, Diag *diag) {
         return r;
 }
 
-/* Has a job of a former owner, or of the update that this one replaces, stopped other units? */
-static bool has_excluded(const Update *update, const Intent *intent) {
-        _cleanup_(strlist_done) StrList services = { 0 };
-
-        if (update->record.services.n_items > 0 || update->has_stopped_other)
-                rollout_list_excluding(&intent->changes, &intent->cluster.states, &services);
-        return services.n_items > 0;
-}
-
 int goal_roll_out(const Goal *goal, const Intent *intent) {
         Update *update = goal->update;
 
         rollout_result_done(&update->result);
-        update->result = (RolloutResult){ .has_passed = true };
-        if (changes_are_none(&intent->changes) && !update_awaits_dependents(update) &&
-            !has_excluded(update, intent))
-                return EXIT_OK;
+        if (changes_are_none(&intent->changes))
+                return rollout_check(update->cli, &intent->changes, &intent->cluster, &goal->policy,
+                                     &update->result);
         return rollout_run(update->cli, &intent->changes, &intent->cluster, &goal->policy,
                            &update->result);
 }

@@ -286,7 +286,7 @@ static int report_revert(const SecretGoal *self) {
         Update *update = self->goal.update;
         const bool is_new = update->record.progress.secret_before == 0;
         const bool all_run = self->goal.stage == GOAL_TAKEN_BACK &&
-                             update->result.down.n_items + update->result.users.n_items == 0;
+                             update->result.down.n_items == 0;
         Diag diag = { 0 };
         const int r = is_new ? secrets_remove(update->cli->client, self->name, &diag) : 0;
 

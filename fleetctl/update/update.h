@@ -63,11 +63,6 @@ void update_adapt_changes(Update *update, Changes *changes);
  * leader. `advice` tells the user how to finish it, and is copied. May be called again. */
 void update_watch(Update *update, const char *advice);
 
-/* Has a former owner left copies to wait for? Then a rollout is due even without changes. */
-static inline bool update_awaits_dependents(const Update *update) {
-        return update->record.progress.awaited.n_items > 0;
-}
-
 /* Write the record, if it is stored. Returns as updates_put(). */
 [[nodiscard]] int update_save(Update *update, Diag *diag);
 

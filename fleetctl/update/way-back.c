@@ -122,17 +122,6 @@ static void mark_failed(const Update *update, const Changes *changes) {
         (void)client_put_verdicts(update->cli->client, &names, verdicts, &(Diag){ 0 });
 }
 
-/* The way back takes the update's own services that a rollout has left down with those they need. */
-static void note_users(Update *update) {
-        UpdateRecord *record = &update->record;
-        const StrList *users = &update->result.users;
-
-        FOREACH_IN_ARRAY (char *, service, users->items, users->n_items)
-                if ((record->progress.is_reverting || update_is_retried(record)) &&
-                    strlist_has(&record->services, *service))
-                        xstrlist_add_once(&record->progress.pending, *service);
-}
-
 /* The update keeps the result of its failure, unless another owner must try again. */
 static int note_error(Update *update, int error, const Diag *diag) {
         if (is_transient(error)) {
@@ -157,9 +146,14 @@ static int go_back(Goal *goal, bool is_repeated) {
         }
         narrow(update, &intent.changes);
         strlist_done(&update->result.down);
-        strlist_done(&update->result.users);
-        if (changes_are_none(&intent.changes))
+        if (changes_are_none(&intent.changes)) {
+                /* The rollout has reverted all by itself, but has not awaited the dependents. */
+                if (!is_repeated && goal->policy.on_failure == FAILURE_REVERTS_ALL &&
+                    !update_is_retried(&update->record))
+                        (void)rollout_check(update->cli, &intent.changes, &intent.cluster, &policy,
+                                            &result);
                 return 0;
+        }
 
         if (is_repeated)
                 (void)puts("Trying again with the units that have not returned, or do not run.");
@@ -174,8 +168,6 @@ static int go_back(Goal *goal, bool is_repeated) {
         policy.on_failure = FAILURE_STOPS_SERVICE;
         (void)rollout_run(update->cli, &intent.changes, &intent.cluster, &policy, &result);
         must(strlist_copy(&result.down, &update->result.down));
-        must(strlist_copy(&result.users, &update->result.users));
-        note_users(update);
         if (!update->cli->client->owner.is_lost)
                 mark_failed(update, &intent.changes);
         return note_error(update, result.error, &result.why)
@@ -200,7 +192,6 @@ void way_back(Goal *goal) {
         const Update *update = goal->update;
         int r;
 
-        note_users(goal->update);
         do
                 r = go_all_back(goal);
         while (r >= 0 && !update_is_handed_over(update) && update->result.down.n_items > 0 &&

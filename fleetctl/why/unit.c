@@ -343,8 +343,7 @@ static void add_update(Story *story) {
                           evidence->updates.n_items) {
                 _cleanup_(buf_done) Buf text = xbuf_make();
 
-                if (!update_is_notable(update) || (!strlist_has(&update->services, service.text) &&
-                                                   !update_has_restarted(update, story->name)))
+                if (!update_is_notable(update) || !strlist_has(&update->services, service.text))
                         continue;
                 must(update_append_status(update, &text));
                 lines_add(&story->lines, "Update", "%s", text.data);

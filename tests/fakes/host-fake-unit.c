@@ -319,9 +319,12 @@ static void unit_take_along(const FakeUnit *unit, FakeJob job) {
         for (HashNode *node = hash_map_first(&unit->machine->units); node;
              node = hash_map_next(&unit->machine->units, node)) {
                 FakeUnit *other = container_of(node, FakeUnit, node);
+                const bool is_running = host_fake_unit_is_active(other) &&
+                                        other->job == FAKE_JOB_NONE;
+                const bool is_starting = other->job == FAKE_JOB_START &&
+                                         streq(other->active, "activating");
 
-                if (host_fake_unit_is_active(other) && other->job == FAKE_JOB_NONE &&
-                    host_fake_unit_service(other) != unit &&
+                if ((is_running || is_starting) && host_fake_unit_service(other) != unit &&
                     unit_needs_stop_with(&other->needs, unit->name))
                         host_fake_unit_begin_job(other, job);
         }

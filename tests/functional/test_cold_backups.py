@@ -663,7 +663,6 @@ class OfADependentThatHasPassed(BackupTest):
         self.mark("go")
         self.assertEqual(0, update.wait(), update.said())
         self.assertEqual(1, update.said().count(f"app.service {WAS_STOPPED}"), update.said())
-        wait_for(lambda: not self.retried(), 30, "the retries have ended")
         self.assert_alive([("proxy", 2), ("slow", 2)])
         self.assertEqual([0], self.runs_of("db"))
 

@@ -249,23 +249,21 @@ class Updates(DependencyTest):
         self.edit("[Service]\n", f"[Service]\nExecStop={shell('while test -e /run/pause; do sleep 0.05; done')}\n", "auth")
         self.apply().ok()
         self.edit("[Service]\n", "[Service]\nExecStartPre=/bin/false\n", "web")
-        # apply says nothing of a unit that is back before the revert has ended, so auth keeps stopping until apply has found it down.
+        # auth is still stopping when the revert has ended.
         pause = self.home.root / "run/pause"
         pause.write_text("")
         with ThreadPoolExecutor() as pool:
             applying = pool.submit(self.run_to_end, "apply", "--block-attempts=40", FOLDER)
             try:
-                wait_for(lambda: "start auth.service\n" in self.home.journal(), 30, "apply has found auth down")
+                wait_for(lambda: "started web" in self.events("started"), 30, "the revert")
             finally:
                 pause.unlink()
         result = applying.result()
         self.assertEqual(result.rc, 1)
-        self.assertIn("Unit auth.service launched", result.out, str(result))
         for name in "web", "cache", "auth":
             self.assert_runs(name, 1)
 
     def test_a_chain_that_returns_during_a_revert_has_no_open_request(self):
-        """A start by apply, as in the test above, would close the request in any case."""
         self.put(front=server(stop_s=0, start_s=0), cache=server("PartOf=front.service", stop_s=0), login=server(*needs("cache"), stop_s=1.5))
         self.apply().ok()
         self.edit("[Service]\n", "[Service]\nExecStartPre=/bin/false\n", "front")

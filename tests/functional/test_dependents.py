@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An app that uses no variable, has no Restart=, and is restarted by systemd with a proxy of another set."""
 
-import time
-
 from harness import TTL_S, wait_for
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import GLOBAL, NEEDS_DATABASE, NEEDS_PROXY, SLOW
@@ -12,8 +10,8 @@ from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marke
 QUICK = ["HealthyFor=1s"]
 NO_LIMIT = ["StartLimitIntervalSec=0"]
 RETRIES_S = 90
-LASTED_S = 6  # the healthy period, and the time in which a crash is reported
-STAYS_DOWN = "app.service was down before the restart, and still is"
+STAYS_DOWN = "app.service has been stopped, and stays down"
+IS_DOWN = "app.service is down since"
 NAMES_PROTOCOL = f"ExecStartPre=/bin/sh -c 'echo $$VERSION >{SCRATCH}/protocol'"
 HAS_PROTOCOL = f"grep -qvx 2 {SCRATCH}/protocol"  # version 2 of the proxy breaks the app
 
@@ -23,9 +21,9 @@ def beside(*needed):
 
 
 class DependentsTest(UpdateTest):
-    def apply_proxy(self, version, code=0, service=(), fleet=QUICK):
+    def apply_proxy(self, version, *flags, code=0, service=(), fleet=QUICK):
         return self.apply({"fleet.set": DEPLOYABLE, "proxy.service": versioned(server(0, unit=NO_LIMIT, service=service, fleet=fleet))},
-                          f"--var=V={version}", code=code)
+                          f"--var=V={version}", *flags, code=code)
 
     def apply_others(self, *flags, code=0, **files):
         self.apply({"fleet.set": "other\n", **{f"{name}.service": text for name, text in files.items()}}, *flags, code=code)
@@ -37,32 +35,36 @@ class DependentsTest(UpdateTest):
     def deploy_site(self, argument, code=0):
         return self.fleetctl("deploy", "--set=site", argument, code=code)
 
-    def retried(self):
-        return [update for update in self.desk.api("GET", "/fleet/v1/updates").body["updates"] if update.get("retry")]
-
     def assert_returns(self, expected):
         self.unmark("down")
-        wait_for(lambda: not self.retried(), RETRIES_S, "the end of the retries")
-        self.assert_alive(expected)
+        self.assert_alive(expected, timeout_s=RETRIES_S)
+
+    def assert_names_app(self, *arguments):
+        """The app is down, but not only because of the command. So its exit code may be either."""
+        done = self.desk.fleetctl(*arguments, timeout_s=120)
+        self.assertIn("app.service is down", done.out + done.err)
 
 
 class InEachState(DependentsTest):
-    """What the app is doing when the deployment begins."""
+    """What the app is doing when the update begins. Each state has an app of its own."""
 
     proxy_options = QUICK
 
     def setUp(self):
         super().setUp()
-        self.apply_proxy(1, service=[NAMES_PROTOCOL], fleet=self.proxy_options)
+        self.give_proxy(1)
 
-    def apply_app(self, fault="true", unit=(), service=(), code=1):
-        self.apply_others(app=server(0, f"{fault}; {HAS_PROTOCOL} || exit {code}", unit=[*NEEDS_PROXY, *unit], service=service, fleet=QUICK))
+    def give_proxy(self, version, *flags, code=0):
+        return self.apply_proxy(version, *flags, code=code, service=[NAMES_PROTOCOL], fleet=self.proxy_options)
 
-    def await_app(self, holds):
-        wait_for(lambda: holds(self.desk.api("GET", "/fleet/v1/state?facts=true&unitName=app.service").body["states"][0]), 30, "the app's state")
+    def app(self, fault="true", unit=(), service=(), code=1):
+        return server(0, f"{fault}; {HAS_PROTOCOL} || exit {code}", unit=[*NEEDS_PROXY, *unit], service=service, fleet=QUICK)
 
-    def crash_app(self):
-        self.desk.exec("systemctl", "kill", "--signal=KILL", "app").ok()
+    def await_app(self, name, holds):
+        wait_for(lambda: holds(self.desk.api("GET", f"/fleet/v1/state?facts=true&unitName={name}.service").body["states"][0]), 30, f"the state of {name}")
+
+    def crash(self, *names):
+        self.desk.exec("systemctl", "kill", "--signal=KILL", *names).ok()
 
     def apply_proxy_after_migration(self):
         self.apply({"fleet.set": DEPLOYABLE, "migrate.service": versioned(job(0, service=["Type=oneshot", SLOW])),
@@ -75,69 +77,78 @@ class InEachState(DependentsTest):
         wait_for(lambda: "start-pre" in self.fleetctl("list-units", "--fields=sub", "migrate.service"), 30)
         return deployment
 
-    def assert_taken_back(self):
-        self.deploy_site("V=2", code=1)
-        self.assert_returns([("app", 0), ("proxy", 1)])
-
-    def test_it_has_just_recovered_from_two_crashes(self):
-        self.apply_app(if_marked("once", f"rm {SCRATCH}/once; exit 1"), service=["Restart=always"])
+    def test_apps_that_the_update_breaks_are_named_and_return(self):
+        until_restart = f"ExecStartPre=/bin/sh -c 'while test -e {SCRATCH}/slow && {HAS_PROTOCOL}; do sleep 0.1; done; rm -f {SCRATCH}/slow'"
+        apps = {
+            "plain": self.app(),
+            "starting": self.app(service=[until_restart]),
+            "exiting": self.app(unit=["ConditionPathExists=/"], code=0),
+            "hanging": server(0, unit=NEEDS_PROXY, service=["Restart=always", f"ExecStartPre=/bin/sh -c '{HAS_PROTOCOL} || sleep 1000'"],
+                              fleet=[*QUICK, "UpdateTimeout=5s"]),
+            # These two have not passed since their crashes.
+            "recovered": self.app(if_marked("once", f"rm {SCRATCH}/once; exit 1"), service=["Restart=always"]),
+            "pausing": self.app(service=["Restart=always", "RestartSec=4"]),
+        }
+        self.apply_others(**apps)
         self.mark("once")
-        self.crash_app()
-        self.await_app(lambda state: state.get("restarts") == 2 and state["systemdSubState"] == "running")
-        self.assert_taken_back()
-
-    def test_it_has_crashed_and_its_next_start_hangs(self):
-        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=["Restart=always", f"ExecStartPre=/bin/sh -c '{HAS_PROTOCOL} || sleep 1000'"],
-                                     fleet=[*QUICK, "UpdateTimeout=10s"]))
-        self.crash_app()
-        self.await_app(lambda state: state.get("restarts") and state["systemdSubState"] == "running")
-        self.assert_taken_back()
-
-    def test_it_waits_for_its_restart(self):
-        self.apply_app(service=["Restart=always", "RestartSec=4"])
-        self.await_app(lambda state: time.time() > state["since"] + LASTED_S)
-        self.crash_app()
-        self.await_app(lambda state: state.get("runMs"))
-        self.assert_taken_back()
-
-    def test_it_is_starting(self):
-        self.apply_app(service=[f"ExecStartPre=/bin/sh -c 'while test -e {SCRATCH}/slow && {HAS_PROTOCOL}; do sleep 0.1; done; rm -f {SCRATCH}/slow'"])
         self.mark("slow")
-        self.desk.exec("systemctl", "restart", "--no-block", "app").ok()
-        self.await_app(lambda state: state["systemdSubState"] == "start-pre")
-        self.assert_taken_back()
+        self.crash("hanging", "recovered", "pausing")
+        self.desk.exec("systemctl", "restart", "--no-block", "starting").ok()
+        self.await_app("recovered", lambda state: state.get("restarts") == 2 and state["systemdSubState"] == "running")
+        self.await_app("hanging", lambda state: state.get("restarts") and state["systemdSubState"] == "running")
+        self.await_app("starting", lambda state: state["systemdSubState"] == "start-pre")
 
-    def test_it_has_a_condition_and_exits_with_0(self):
-        self.apply_app(unit=["ConditionPathExists=/"], code=0)
-        self.assert_taken_back()
+        said = self.give_proxy(2, "--no-revert", code=1)
+        for name in "plain", "starting", "exiting", "hanging":
+            self.assertIn(f"{name}.service is down since", said)
+        self.give_proxy(1)
+        self.assert_returns([(name, 0) for name in apps] + [("proxy", 1)])
 
-    def begin_crash_loop(self, fault, unit=(), service=()):
-        self.apply_app(if_marked("down", fault), unit=unit, service=["Restart=always", *service])
+    def test_apps_that_are_not_launched_services(self):
+        socket = "[Socket]\nListenStream=127.0.0.1:{}\n"
+        self.load("pulled", self.app())
+        self.load("batch", self.app(code=0))
+        self.apply({"fleet.set": "other\n", "front.service": server(0, unit=["Wants=pulled.service batch.service"], fleet=QUICK),
+                    "woken.service": self.app(), "woken.socket": socket.format(8001), "idle.service": server(0),
+                    "idle.socket": "\n".join(["[Unit]", "DefaultDependencies=no", *NEEDS_PROXY, socket.format(8002), f"ExecStartPre=/bin/{HAS_PROTOCOL}\n"])})
+        self.desk.exec("systemctl", "start", "woken").ok()
+        self.fleetctl("stop", "woken.service")
+        self.desk.exec("systemctl", "start", "woken").ok()
+        self.await_app("woken", lambda state: state["systemdSubState"] == "running")
+
+        said = self.give_proxy(2, "--no-revert", code=1)
+        for name in "pulled.service", "woken.service", "idle.socket":
+            self.assertIn(f"{name} is down since", said)
+        self.assertNotIn("batch.service", said)
+        self.assertEqual([0, 0], self.runs_of("batch"))
+        self.deploy_site("V=3")
+        self.desk.exec("systemctl", "is-active", "idle.socket").ok()
+
+    def begin_crash_loops(self, **apps):
+        self.apply_others(**apps)
         self.mark("down")
-        self.crash_app()
-        self.await_app(lambda state: state.get("restarts", 0) > 1)
+        self.crash(*apps)
+        for name in apps:
+            self.await_app(name, lambda state: state.get("restarts", 0) > 1)
 
-    def test_it_is_in_a_crash_loop(self):
-        self.begin_crash_loop(EXITS_1_SOON)
-        for argument in ("V=3", "V=4"):
-            self.assertNotIn("keeps trying", self.deploy_site(argument))
-
-    def test_it_is_in_a_crash_loop_and_slow_to_stop(self):
+    def test_apps_in_crash_loops_fail_no_deployment(self):
         self.apply_proxy_after_migration()
-        self.begin_crash_loop("sleep 2; exit 1", service=["ExecStopPost=/bin/sleep 0.7"])
-        self.await_app(lambda state: state["systemdSubState"] == "running")
+        self.begin_crash_loops(quick=self.app(if_marked("down", EXITS_1_SOON), service=["Restart=always"]),
+                               slow=self.app(if_marked("down", "sleep 2; exit 1"), service=["Restart=always", "ExecStopPost=/bin/sleep 0.7"]))
         deployment = self.begin_migration("V=3")
-        self.await_app(lambda state: state["systemdSubState"] == "running")
+        self.await_app("slow", lambda state: state["systemdSubState"] == "running")
         self.unmark("slow")
         self.assertEqual(0, deployment.wait(), deployment.said())
+        self.deploy_site("V=4")
 
     @trixie
     def test_it_is_in_a_crash_loop_and_its_next_start_is_queued(self):
         self.load("prepare", job(0, unit=NO_LIMIT, service=["Type=oneshot", SLOW]))
-        self.begin_crash_loop(EXITS_1_SOON, unit=["Wants=prepare.service", "After=prepare.service"])
+        self.begin_crash_loops(app=self.app(if_marked("down", EXITS_1_SOON), unit=["Wants=prepare.service", "After=prepare.service"],
+                                            service=["Restart=always"]))
         self.mark("slow")
         wait_for(lambda: "start-pre" in self.desk.exec("systemctl", "show", "-P", "SubState", "prepare").ok(), 30)
-        self.await_app(lambda state: state["systemdSubState"] == "auto-restart-queued")
+        self.await_app("app", lambda state: state["systemdSubState"] == "auto-restart-queued")
         deployment = self.begin("deploy", "--set=site", "V=3")
         wait_for(lambda: ("proxy", 3) in self.starts(), 30)
         self.unmark("slow")
@@ -146,29 +157,17 @@ class InEachState(DependentsTest):
         self.mark("slow")
         wait_for(lambda: "start-pre" in self.desk.exec("systemctl", "show", "-P", "SubState", "prepare").ok(), 30)
         self.desk.exec("systemctl", "stop", "app").ok()
-        self.await_app(lambda state: state["systemdActiveState"] == "inactive")
+        self.await_app("app", lambda state: state["systemdActiveState"] == "inactive")
         self.unmark("slow")
 
     def test_it_is_started_later(self):
-        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
+        self.load("app", self.app())
         self.apply_proxy_after_migration()
         deployment = self.begin_migration("V=2")
         self.fleetctl("start", "app")
         self.unmark("slow")
         self.assertEqual(1, deployment.wait())
         self.assert_returns([("app", 0), ("proxy", 1)])
-
-    def test_another_unit_has_pulled_it_in(self):
-        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
-        self.apply_others(front=server(0, unit=["Wants=app.service"], fleet=QUICK))
-        self.deploy_site("V=2", code=1)
-        self.assert_returns([("app", 0), ("front", 0), ("proxy", 1)])
-
-    def test_it_is_a_loaded_batch_job_that_finishes(self):
-        self.load("app", server(0, f"{HAS_PROTOCOL} || exit 0", unit=NEEDS_PROXY, fleet=QUICK))
-        self.apply_others(front=server(0, unit=["Wants=app.service"], fleet=QUICK))
-        self.deploy_site("V=2")
-        self.assertEqual([0, 0], self.runs_of("app"))
 
     def test_an_admin_stops_it_during_the_wait(self):
         self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[SLOW], fleet=QUICK))
@@ -181,24 +180,6 @@ class InEachState(DependentsTest):
         self.assert_alive([("proxy", 2)])
         self.assertEqual([0], self.runs_of("app"))
 
-    def test_its_socket_has_started_it_after_a_stop(self):
-        self.apply({"fleet.set": "other\n", "app.service": server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK),
-                    "app.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"})
-        self.desk.exec("systemctl", "start", "app").ok()
-        self.fleetctl("stop", "app.service")
-        self.desk.exec("systemctl", "start", "app").ok()
-        self.await_app(lambda state: state["systemdSubState"] == "running")
-        self.deploy_site("V=2", code=1)
-        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
-
-    def test_it_is_a_socket(self):
-        self.apply({"fleet.set": "other\n", "app.service": server(0),
-                    "app.socket": "\n".join(["[Unit]", "DefaultDependencies=no", *NEEDS_PROXY, "[Socket]", "ListenStream=127.0.0.1:8001",
-                                             f"ExecStartPre=/bin/{HAS_PROTOCOL}\n"])})
-        self.deploy_site("V=2", code=1)
-        self.desk.exec("systemctl", "is-active", "app.socket").ok()
-        self.deploy_site("V=3")
-
 
 class InEachStateBesideAGlobalUnit(InEachState):
     proxy_options = GLOBAL
@@ -208,13 +189,13 @@ class OfASingleUnit(DependentsTest):
     def test_no_deployment_succeeds_while_the_app_is_down(self):
         self.apply_proxy(1, fleet=["HealthyFor=0"])
         self.apply_others(app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY))
-        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+        self.deploy_site("V=2")
         self.assertEqual([0, 0], self.runs_of("app"))
 
         self.mark("down")
-        for argument in ("V=3", "V=2", "--rollback", "V=3"):
-            self.assertIn("app.service is down since", self.deploy_site(argument, code=1))
-        self.assertIn("keeps trying", self.desk.fleetctl("why", "app").out)
+        for argument in ("V=3", "V=2", "--rollback"):
+            self.assertIn(IS_DOWN, self.deploy_site(argument, code=1))
+        self.assertIn("proxy.service", self.desk.fleetctl("why", "app").out)
         self.assert_returns([("app", 0), ("proxy", 2)])
         self.deploy_site("V=3")
 
@@ -240,7 +221,7 @@ class OfASingleUnit(DependentsTest):
     def test_a_build_that_breaks_only_the_app(self):
         self.apply_proxy(1, service=[NAMES_PROTOCOL])
         self.apply_others(app=server(0, f"grep -qx 1 {SCRATCH}/protocol || exit 0", unit=NEEDS_PROXY, fleet=QUICK))
-        self.assertNotIn("keeps trying", self.deploy_site("V=2", code=1))
+        self.deploy_site("V=2", code=1)
         self.assert_alive([("app", 0), ("proxy", 1)])
 
     def test_an_app_that_has_recovered_keeps_its_process(self):
@@ -251,24 +232,19 @@ class OfASingleUnit(DependentsTest):
         self.deploy_site("V=2")
         self.assertEqual([0, 0, 0], self.runs_of("app"))
         self.deploy_site("V=3")
-        self.assertNotIn("crashes again", self.deploy_site("V=4"))
+        self.deploy_site("V=4")
 
-    def test_an_apply_reports_the_app_and_reverts_nothing(self):
+    def test_no_apply_succeeds_while_the_app_is_down(self):
         self.apply_proxy(1)
         self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
         self.mark("down")
-        self.assertIn("app.service is down since", self.apply_proxy(2, code=1))
-        self.assert_alive([("proxy", 2)])
-        self.unmark("down")
-        self.fleetctl("start", "app")
-        self.deploy_site("V=3")
-
-    def test_an_apply_that_is_reverted_still_awaits_the_app(self):
-        self.apply_proxy(1)
-        self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
-        self.mark("down")
-        self.assertIn("app.service is down since", self.apply_proxy(2, service=["ExecStartPre=/bin/false"], code=1))
+        self.assertIn(IS_DOWN, self.apply_proxy(2, service=["ExecStartPre=/bin/false"], code=1))
         self.assert_alive([("proxy", 1)])
+        for _ in "changes the proxy", "has nothing to do":
+            self.assertIn(IS_DOWN, self.apply_proxy(3, code=1))
+            self.assert_alive([("proxy", 3)])
+        self.assert_returns([("app", 0), ("proxy", 3)])
+        self.assertIn("Nothing to do", self.apply_proxy(3))
 
     def test_the_proxy_fails_while_the_app_is_awaited(self):
         self.apply_proxy(1)
@@ -295,14 +271,14 @@ class OfASingleUnit(DependentsTest):
         self.apply_others(app=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
         self.mark("down")
         self.kill(self.assert_alive([("app", 0), ("proxy", 1)])[0])
-        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+        self.deploy_site("V=2")
 
     def test_an_admins_release_does_not_end_the_retries(self):
         self.apply_proxy(1)
         self.apply_others(app=server(0, unit=beside("middle"), fleet=QUICK), middle=server(0, unit=NEEDS_PROXY, service=[NEEDS_DATABASE], fleet=QUICK))
         self.mark("down")
         self.deploy_site("V=2", code=1)
-        self.apply_proxy(3)
+        self.apply_proxy(3, code=1)
         self.assert_returns([("app", 0), ("middle", 0), ("proxy", 3)])
 
     def begin_slowly(self):
@@ -316,7 +292,7 @@ class OfASingleUnit(DependentsTest):
 
     def test_an_apply_that_takes_the_place_of_the_deployment(self):
         deployment = self.begin_slowly()
-        self.assertIn("app.service is down since", self.apply_proxy(3, code=1))
+        self.assertIn(IS_DOWN, self.apply_proxy(3, code=1))
         self.assertEqual(1, deployment.wait())
         self.assert_returns([("app", 0), ("proxy", 3)])
 
@@ -327,7 +303,7 @@ class OfASingleUnit(DependentsTest):
         self.assertEqual(1, deployment.wait())
         self.assert_returns([("app", 0), ("proxy", 1)])
 
-    def test_the_next_owner_finds_an_app_that_was_not_listed(self):
+    def test_the_next_owner_owes_nothing_to_an_app_whose_first_start_fails(self):
         self.apply_proxy(1, service=[SLOW, NAMES_PROTOCOL])
         self.load("app", server(0, f"{HAS_PROTOCOL} || exit 1", unit=NEEDS_PROXY, fleet=QUICK))
         self.mark("slow")
@@ -338,16 +314,18 @@ class OfASingleUnit(DependentsTest):
         self.unmark("slow")
         wait_for(lambda: "failed" in self.fleetctl("list-units", "--fields=sub", "app.service"), 30)
         self.desk.exec("pkill", "-KILL", "-f", "fleetctl.*resume-update").ok()
-        self.assertEqual(1, deployment.wait())
-        self.assert_returns([("app", 0), ("proxy", 1)])
+        self.assertEqual(0, deployment.wait())
+        self.assert_alive([("proxy", 2)])
 
     def test_oneshots_that_the_app_pulls_in(self):
         self.apply_proxy(1)
         self.load("prepare", job(0, if_marked("down", "exit 1"), unit=NO_LIMIT))
         self.apply_others(app=server(0, unit=beside("proxy", "prepare", "check"), fleet=QUICK), check=job(0, if_marked("down", "exit 1"), unit=NO_LIMIT))
         self.mark("down")
-        self.deploy_site("V=2", code=1)
-        self.assert_returns([("app", 0), ("proxy", 1)])
+        self.assertIn(IS_DOWN, self.deploy_site("V=2", code=1))
+        self.unmark("down")
+        self.fleetctl("start", "app")
+        self.assert_alive([("app", 0), ("proxy", 1)])
 
     def test_no_retry_runs_a_job_that_an_admin_has_stopped(self):
         self.apply_proxy(1)
@@ -357,10 +335,10 @@ class OfASingleUnit(DependentsTest):
         self.fleetctl("stop", "migrate")
         self.load("migrate", job(1, unit=NO_LIMIT))
         self.unmark("down")
-        self.deploy_site("V=1", code=1)
+        self.assert_names_app("deploy", "--set=site", "V=1")
         self.assertNotIn(1, self.runs_of("migrate"))
         self.fleetctl("stop", "app")
-        self.assertNotIn("keeps trying", self.deploy_site("V=2"))
+        self.deploy_site("V=2")
         self.assert_alive([("proxy", 2)])
 
     def test_nor_one_that_was_only_loaded(self):
@@ -371,10 +349,10 @@ class OfASingleUnit(DependentsTest):
         self.deploy_site("V=2", code=1)
         self.fleetctl("stop", "migrate")
         runs = self.runs_of("migrate")
-        self.deploy_site("V=1", code=1)
+        self.assert_names_app("deploy", "--set=site", "V=1")
         self.assertEqual(runs, self.runs_of("migrate"))
         self.fleetctl("destroy", "app")
-        self.assertNotIn("keeps trying", self.deploy_site("V=1"))
+        self.deploy_site("V=1")
 
     def test_the_retries_repeat_no_migration(self):
         seed = job(0, if_marked("down", "exit 1"), unit=NEEDS_PROXY, service=["Type=oneshot", "RemainAfterExit=yes"])
@@ -420,10 +398,11 @@ class OfASingleUnit(DependentsTest):
         self.mark("down")
         self.deploy_site("V=2", code=1)
         self.apply_others("--no-revert", app=app(7), code=1)
-        self.assertIn("keeps trying", self.deploy_site("V=1"))
+        self.deploy_site("V=1")
         self.assertEqual(["app"], self.started_with(7))
-        self.apply_others("--no-revert", app=app(0), code=1)
-        self.assert_returns([("app", 0), ("proxy", 1)])
+        self.unmark("down")
+        self.apply_others(app=app(0))
+        self.assert_alive([("app", 0), ("proxy", 1)])
 
     def test_the_stop_of_a_sockets_service_ends_the_retries(self):
         self.apply_proxy(1)
@@ -435,7 +414,13 @@ class OfASingleUnit(DependentsTest):
         self.mark("down")
         self.deploy_site("V=3", code=1)
         self.fleetctl("stop", "app.service")
-        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
+        self.deploy_site("V=3")
+
+    def test_a_service_that_conflicts_with_the_app_is_reverted(self):
+        self.apply_proxy(1)
+        self.apply_others(app=server(0, fleet=QUICK))
+        self.assertIn("cannot run beside app.service", self.apply_proxy(2, service=["[Unit]", "Conflicts=app.service"], code=1))
+        self.assert_alive([("app", 0), ("proxy", 1)])
 
     def test_a_repeated_apply_still_awaits_the_app(self):
         self.apply_proxy(1, fleet=["HealthyFor=0"])
@@ -469,8 +454,8 @@ class OfNamedUnits(DependentsTest):
         self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, if_marked("down", EXITS_1_SOON), unit=NEEDS_PROXY, fleet=QUICK))
         for command in (lambda: self.fleetctl("restart", "proxy.service", code=1), lambda: self.start("--replace", code=1, proxy=server(2, unit=NO_LIMIT))):
             self.mark("down")
-            self.assertIn("app.service is down since", command())
-            self.fleetctl("restart", "proxy.service")  # the app had failed before
+            self.assertIn(IS_DOWN, command())
+            self.assertIn(IS_DOWN, self.fleetctl("restart", "proxy.service", code=1))
             self.unmark("down")
             self.fleetctl("start", "--healthy-for=1", "app.service")
         self.assert_alive([("app", 0), ("proxy", 2)])
@@ -480,18 +465,16 @@ class OfNamedUnits(DependentsTest):
         self.mark("down")
         self.start("--replace", proxy=server(2, unit=NO_LIMIT, fleet=["HealthyFor=3s"]), code=1)
 
-    def test_a_second_restart_names_the_app_that_the_first_has_left_down(self):
+    def test_a_second_restart_brings_back_the_app_that_the_first_has_left_down(self):
         refuses = f"ExecStartPre=/usr/bin/test ! -e {SCRATCH}/down"
         for kind, text in (("service", server(1, unit=NO_LIMIT, service=[refuses])), ("job", job(1, service=["Type=oneshot", refuses], unit=NO_LIMIT))):
             with self.subTest(kind):
                 self.start(proxy=text, app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
-                self.assertNotIn("was down before", self.fleetctl("restart", "proxy.service"))
+                self.assertNotIn("app.service", self.fleetctl("restart", "proxy.service"))
                 self.mark("down")
-                self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
+                self.assertIn(IS_DOWN, self.fleetctl("restart", "proxy.service", code=1))
                 self.unmark("down")
-                self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
-                self.assertFalse(self.desk.is_active("app.service"))
-                self.fleetctl("start", "app.service")
+                self.fleetctl("restart", "proxy.service")
                 self.assertTrue(self.desk.is_active("app.service"))
                 self.fleetctl("destroy", "proxy.service", "app.service")
 
@@ -500,7 +483,7 @@ class OfNamedUnits(DependentsTest):
         self.start(setup=job(1, EXITS_1), code=1)
         self.start(app=server(0, unit=beside("proxy", "setup"), fleet=QUICK), code=1)
         n_runs = self.starts().count(("setup", 1))
-        self.assertIn(STAYS_DOWN, self.fleetctl("restart", "proxy.service"))
+        self.fleetctl("restart", "proxy.service")
         self.assertEqual(self.starts().count(("setup", 1)), n_runs)
 
     def test_an_update_mounts_no_file_system_that_was_stopped(self):
@@ -509,7 +492,7 @@ class OfNamedUnits(DependentsTest):
         self.start(proxy=server(1, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=[*NEEDS_PROXY, "RequiresMountsFor=/srv/files"], fleet=QUICK))
         self.fleetctl("stop", "srv-files.mount")
         wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service")["active"] == "inactive", what="the stop is reported")
-        self.apply_proxy(2)
+        self.assertIn(STAYS_DOWN, self.apply_proxy(2))
         self.assertEqual(self.desk.exec("systemctl", "is-active", "srv-files.mount", "app").out.split(), ["inactive"] * 2)
 
     def test_a_unit_that_is_gone_is_not_pulled_in_again(self):
@@ -526,7 +509,7 @@ class OfNamedUnits(DependentsTest):
         self.fleetctl("restart", "proxy.service")
         self.assert_alive([("app", 0)])
         self.mark("down")
-        self.assertIn("app.service is down since", self.fleetctl("restart", "proxy.service", code=1))
+        self.assertIn(IS_DOWN, self.fleetctl("restart", "proxy.service", code=1))
 
     def test_a_load_stops_both(self):
         self.start(proxy=server(1, unit=NO_LIMIT), app=server(0, unit=NEEDS_PROXY, fleet=QUICK))
@@ -544,10 +527,8 @@ class OfAGlobalUnit(DependentsTest):
         self.mark("down")
         self.deploy_site("V=2", code=1)
         survivor = self.assert_alive([("app", 0)] + [("proxy", 1)] * 2)[:1]
-        states = self.desk.api("GET", "/fleet/v1/state?facts=true&unitName=app.service").body["states"]
-        wait_for(lambda: time.time() > min(state["since"] for state in states) + LASTED_S, 2 * LASTED_S, "the other copy has lasted")
         for argument in ("--rollback", "V=1"):
-            self.assertIn("is complete, and the leader keeps trying", self.deploy_site(argument))
+            self.assertIn(IS_DOWN, self.deploy_site(argument, code=1))
         self.assert_returns([("app", 0)] * 2 + [("proxy", 1)] * 2)
         self.assert_untouched(survivor)
 
@@ -598,8 +579,7 @@ class OnALostMachine(DependentsTest):
         wait_for(lambda: "launched on" in deployment.said(), 30)
         self.machines[1].power_off()
         self.assertEqual(1, deployment.wait(), deployment.said())
-        wait_for(lambda: not self.retried(), RETRIES_S, "the end of the retries")
-        self.assert_alive([("app", 0), ("proxy", 1)], timeout_s=30)
+        self.assert_returns([("app", 0), ("proxy", 1)])
 
     def test_while_the_app_is_retried(self):
         self.begin_on_last()
@@ -607,9 +587,10 @@ class OnALostMachine(DependentsTest):
         self.deploy_site("V=2", code=1)
         self.machines[1].power_off()
         wait_for(lambda: ("proxy", 1) in self.starts(), 30, "the failover")
-        self.deploy_site("V=1", code=1)
         self.machines[1].power_on()
-        self.assert_returns([("app", 0), ("proxy", 1)])
+        self.unmark("down")
+        self.fleetctl("start", "app")
+        self.assert_alive([("app", 0), ("proxy", 1)], timeout_s=30)
 
     def test_a_copy_of_a_global_unit_blocks_no_deployment(self):
         self.apply_proxy(1, fleet=GLOBAL)
@@ -619,7 +600,7 @@ class OnALostMachine(DependentsTest):
         self.unmark("down")
         self.machines[1].power_off()
         self.cluster.wait_for_machines([self.desk], 30)
-        self.assertNotIn("keeps trying", self.deploy_site("V=3"))
+        self.deploy_site("V=3")
         self.machines[1].power_on()
         self.assert_alive([("app", 0)] * 2 + [("proxy", 3)] * 2, timeout_s=60)
 

@@ -125,7 +125,7 @@ test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
 
-foreach name : ['damage', 'data', 'first-apply', 'pace', 'take-down', 'values']
+foreach name : ['damage', 'data', 'first-apply', 'last-read', 'pace', 'take-down', 'values']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: [unit_test, sim_ctl], include_directories: root),
     suite: 'sim', env: ['CK_FORK=no'], timeout: 120)

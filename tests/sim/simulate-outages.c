@@ -482,8 +482,7 @@ static void play_bad_build(void) {
                 pass_ms(RETRIES_MS);
         } else
                 require(finish() == 1, "a bad build is rolled out");
-        /* The fake machines ignore After=, so the service may have begun before its proxy's revert.
-         * Nor do they restart it with the proxy while it is starting. */
+        /* The fake machines ignore After=, so the service may have begun before its proxy's revert. */
         if (outage.symptom == SYMPTOM_HANGS &&
             (outage.coupling == COUPLING_STRICT || outage.proxy == PROXY_SINGLE))
                 pass_ms(RETRIES_MS);

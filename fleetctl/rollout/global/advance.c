@@ -103,8 +103,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 global_spare(step, policy, global->n_reached, global->n_reached, requests);
                 return;
         }
-        if (policy->is_deployment && !policy->is_take_back && users_require_followers(step))
-                return;
+
         if (global->phase != GLOBAL_ENDING)
                 restart_excused(step, policy, requests);
         /* List the machines again, or the last request would restart a newly joined one unwatched. */
@@ -242,18 +241,25 @@ static bool is_between_turns(const Global *global) {
                global->phase == GLOBAL_TAKING_BACK || global->phase == GLOBAL_COMPLETING;
 }
 
-/* Takes one decision for a step that has begun early, and whose last turn has passed. */
+/* Takes one decision for a step that follows another, and whose last turn has passed. */
 static void follow(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
 
         global->i_turn = global->n_reached;
         if (step->state == STEP_UNDER_WAY && !policy->is_take_back &&
-            step_follows(step, step_goes_back))
+            turn_follows(step, step_goes_back))
                 global_follow_failure(step, policy, requests);
-        else if (step_is_following(step) && !users_ask_for(step, policy))
+        else if (turn_is_led(step) && !turn_asks_for(step, policy))
                 global->is_held = true;
         else
                 advance(step, policy, COPIES_PASSED, requests);
+}
+
+/* The copies that a step takes back may work only once the step that it follows has done the same. */
+static bool is_out_of_step(const Step *step) {
+        if (step->global.phase == GLOBAL_GIVING_BACK)
+                return turn_is_led(step);
+        return global_is_making_way(step) && turn_follows(step, global_is_making_way);
 }
 
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
@@ -274,15 +280,14 @@ void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests)
 
                 if (outcome != COPIES_OPEN)
                         left_down_note_outcomes(step);
-                /* The third content must wait for that of the step that this one follows. */
-                if (outcome == COPIES_FAILED && global_is_making_way(step) &&
-                    step_follows(step, global_is_making_way))
+                if (outcome == COPIES_FAILED && is_out_of_step(step))
                         outcome = copies_excuse(&step->copies);
                 if (outcome == COPIES_PASSED && step->global.phase != GLOBAL_BEGUN)
-                        outcome = users_advance(step, policy, requests);
+                        outcome = turn_advance(step, policy, requests);
                 if (outcome == COPIES_OPEN)
                         break;
-                if (outcome == COPIES_PASSED && step->is_early && is_between_turns(&step->global))
+                if (outcome == COPIES_PASSED && step->n_leaders > 0 &&
+                    is_between_turns(&step->global))
                         follow(step, policy, requests);
                 else
                         advance(step, policy, outcome, requests);

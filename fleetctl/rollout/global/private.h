@@ -3,7 +3,7 @@
 
 /* What the files of this folder share. advance.c has the overview. Machines are given by index. */
 
-#include "fleetctl/rollout/users/users.h"
+#include "fleetctl/rollout/turn/turn.h"
 
 /* --- machines.c */
 
@@ -47,8 +47,8 @@ bool global_is_running(const Step *step, size_t i_machine);
 size_t global_least_parallel(const Step *step, size_t begin, size_t end);
 bool global_may_replace(Step *step, size_t begin, size_t end);
 
-/* As users_find_room(), for these machines. */
-UsersRoom global_find_room(Step *step, size_t begin, size_t end);
+/* As turn_find_room(), for these machines. */
+TurnRoom global_find_room(Step *step, size_t begin, size_t end);
 
 /* The end of the turn that advances from `begin`, at most `limit`; the first machine of the turn that
  * goes back, at least `n_kept`. The turn is empty if it would take too many copies down. */
@@ -56,7 +56,7 @@ size_t global_turn_end(Step *step, size_t begin, size_t limit);
 size_t global_turn_begin(Step *step, size_t n_kept);
 
 /* Tries one of the copies that earlier commands have left down, with the content that it has, or else
- * their users. Returns false if all have been tried. */
+ * their dependents. Returns false if all have been tried. */
 bool global_retry_left_down(Step *step, const RolloutPolicy *policy, Requests *requests);
 
 /* --- revert.c */
@@ -76,7 +76,7 @@ void global_fail_everywhere(Step *step, const RolloutPolicy *policy, Requests *r
 /* Ends the step as failed, or begins its revert. */
 void global_fail(Step *step, const RolloutPolicy *policy, Requests *requests);
 
-/* The step has begun early, and one that it follows has failed. */
+/* The step follows one that has failed. */
 void global_follow_failure(Step *step, const RolloutPolicy *policy, Requests *requests);
 
 /* Takes the next decision in GLOBAL_GIVING_BACK. */

@@ -9,7 +9,7 @@
 
 static void note_request(Step *step, size_t i_machine) {
         left_down_note_request(step, step_copy(step, i_machine));
-        users_note_request(step, global_machine_id(step, i_machine));
+        turn_note_request(step, global_machine_id(step, i_machine));
 }
 
 /* Requests the new content for the first `n_reached` machines. `i_machine` is the machine whose content

@@ -29,7 +29,7 @@ static void give_back(Step *step, const RolloutPolicy *policy, Requests *request
         const size_t end = step->global.n_reached;
         size_t first = first_to_give_back(step);
 
-        while (first < end && global_find_room(step, first, end) != USERS_FIT)
+        while (first < end && global_find_room(step, first, end) != ROOM_FREE)
                 first++;
         step->global.is_held = false;
         step->global.phase = GLOBAL_GIVING_BACK;
@@ -46,7 +46,7 @@ static void note_failure(Step *step) {
         while (failed && i + 1 < step_count_machines(step) && step_copy(step, i + 1) <= failed)
                 i++;
         step->failure = failed ? failed->wait.end : WAIT_END_UNPLACED;
-        step->spared.is_final = !failed && step->spared.service;
+        step->spared.is_final = !failed && step->spared.copy;
         if (step->spared.is_final)
                 step->failure = WAIT_END_FAILED;
         step->service->has_failed = true;

@@ -88,19 +88,19 @@ static size_t own_turn_begin(const Step *step, size_t n_kept) {
         return begin - (begin == end && end > whole && may_replace(step, end - 1, end));
 }
 
-UsersRoom global_find_room(Step *step, size_t begin, size_t end) {
-        return users_find_room(step, (MachineRange){ global_machine_id(step, begin),
-                                                     global_machine_id(step, end - 1) });
+TurnRoom global_find_room(Step *step, size_t begin, size_t end) {
+        return turn_find_room(step, (MachineRange){ global_machine_id(step, begin),
+                                                    global_machine_id(step, end - 1) });
 }
 
 bool global_may_replace(Step *step, size_t begin, size_t end) {
-        return may_replace(step, begin, end) && global_find_room(step, begin, end) == USERS_FIT;
+        return may_replace(step, begin, end) && global_find_room(step, begin, end) == ROOM_FREE;
 }
 
 size_t global_turn_end(Step *step, size_t begin, size_t limit) {
         size_t end = own_turn_end(step, begin, limit);
 
-        while (end > begin && global_find_room(step, begin, end) != USERS_FIT)
+        while (end > begin && global_find_room(step, begin, end) != ROOM_FREE)
                 end -= (end - begin + 1) / 2;
         return end;
 }
@@ -109,7 +109,7 @@ size_t global_turn_begin(Step *step, size_t n_kept) {
         const size_t end = step->global.n_reached;
         size_t begin = own_turn_begin(step, n_kept);
 
-        while (begin < end && global_find_room(step, begin, end) != USERS_FIT)
+        while (begin < end && global_find_room(step, begin, end) != ROOM_FREE)
                 begin += (end - begin + 1) / 2;
         return begin;
 }
@@ -141,5 +141,5 @@ bool global_retry_left_down(Step *step, const RolloutPolicy *policy, Requests *r
                         return true;
                 }
         }
-        return users_retry(step);
+        return turn_revisit(step);
 }

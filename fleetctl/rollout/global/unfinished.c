@@ -81,8 +81,8 @@ static bool is_at_risk(const Step *step, const RolloutPolicy *policy) {
         if (global->phase != GLOBAL_TAKING_BACK || policy->n_canaries > 0 || global->n_reached == 0)
                 return false;
         return (left_down_count(step) > 0 && global_is_running(step, global->n_reached - 1)) ||
-               (users_are_left_down(step) &&
-                users_run_on(step, global_machine_id(step, global->n_reached - 1)));
+               (turn_has_left_down(step) &&
+                turn_stops_any(step, global_machine_id(step, global->n_reached - 1)));
 }
 
 /* A copy that fails with the content of the earlier update says nothing about ours. */

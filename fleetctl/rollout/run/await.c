@@ -43,7 +43,7 @@ static const Copies *awaited_copies(const Step *step) {
 }
 
 static uint64_t timeout_ms(const Step *step, const Copy *copy) {
-        return copy->user ? copy->user->unit->pace.timeout_ms : step->timeout_ms;
+        return copy->dependent ? copy->dependent->pace.timeout_ms : step->timeout_ms;
 }
 
 /* Time until the copy's deadline; UINT64_MAX if the step has no timeout. */
@@ -92,7 +92,7 @@ static uint64_t shown_left_s(const Step *step, const Copy *copy, const UnitState
         const uint64_t update_s = timeout_ms(step, copy) > 0 ? left_ms(step, copy, now_us) / 1000
                                                              : 0;
         const UnitFile *file = step->former ?: step->change->file;
-        const uint64_t limit_s = file && !copy->user ? unit_start_timeout_ms(file) / 1000 : 0;
+        const uint64_t limit_s = file && !copy->dependent ? unit_start_timeout_ms(file) / 1000 : 0;
         uint64_t starting_s = (now_us - copy->since_us) / US_PER_S;
 
         if (!state || !streq_optional(state->active, "activating"))
@@ -167,9 +167,8 @@ int run_read_states(const Run *run, Selection selection, Page *ret_states, Diag 
                                            (step->change->current &&
                                             change_has_state(step->change) &&
                                             !step->change->current->current_state);
-        FOREACH_IN_MAP (const UserUnit, unit, &run->rollout.users.units, node)
-                selection.wants_globals |= unit->is_global;
-        if (run->snapshot && run->snapshot->is_part)
+
+        if (run->snapshot->is_part)
                 r = client_select(run->cli->client, selection, &units, ret_states, diag);
         if (r <= 0)
                 return r;
@@ -193,6 +192,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         rollout_list_observed(&run->rollout, reports, &prefixes);
         if (prefixes.n_items > 0)
                 r = run_read_states(run, (Selection){ &prefixes }, &states, diag);
+        r = r ?: run_read_dependents(run, diag);
         end_us = env_system_us();
         run->next_poll_us = end_us + MAX((end_us - begin_us) * POLL_SHARE, POLL_US);
         if (r < 0 || prefixes.n_items == 0)
@@ -203,8 +203,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         if (reports && report(run, &states))
                 run->next_report_us = env_system_us() + REPORT_US;
         rollout_observe_periods(&run->rollout, &states, end_us);
-        rollout_observe_users(&run->rollout, &states, env_system_wall_s());
-        return rollout_observe(&run->rollout, &states, on_failure, run);
+        return rollout_observe(&run->rollout, &states, on_failure, run) || r > 0;
 }
 
 static bool has_failure_to_handle(const Rollout *rollout) {
@@ -221,8 +220,7 @@ int run_observe(Run *run, Diag *diag) {
 
         /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. */
         if (has_failure_to_handle(&run->rollout)) {
-                if (poll_states(run, NULL, &(Diag){ 0 }) >= 0 &&
-                    run_read_users(run, &(Diag){ 0 }) >= 0)
+                if (poll_states(run, NULL, &(Diag){ 0 }) >= 0)
                         run_read_left_down(run);
                 return 0;
         }
@@ -232,7 +230,7 @@ int run_observe(Run *run, Diag *diag) {
         if (r < 0)
                 return r;
         run_read_left_down(run);
-        return run_read_users(run, diag);
+        return 0;
 }
 
 void run_find_unsteady(Run *run) {
@@ -378,13 +376,15 @@ static WaitSpec wait_spec(const Run *run, JobState goal) {
                 spec.n_before += step_has_ended(step);
                 spec.n_after += step->state == STEP_WAITING;
         }
-        if (policy->order == ROLLOUT_BY_DEPENDENCIES)
-                spec.until = spec.n_after > 0 ? WAIT_UNTIL_ANY : WAIT_UNTIL_MISSED;
+        if (spec.n_after > 0)
+                spec.until = WAIT_UNTIL_ANY;
+        else if (policy->order == ROLLOUT_BY_DEPENDENCIES)
+                spec.until = WAIT_UNTIL_MISSED;
         FOREACH_STEP (step, &run->rollout) {
                 /* These steps must act as soon as one of their copies has an outcome. */
                 if (step->state == STEP_PREPARING || step->state == STEP_REVERTING ||
                     (step->state == STEP_UNDER_WAY &&
-                     (step->global.phase != GLOBAL_NONE || step->users.n_items > 0)))
+                     (step->global.phase != GLOBAL_NONE || step->dependents.n_items > 0)))
                         spec.until = WAIT_UNTIL_ANY;
                 /* End at the first failure, to revert the unit before the leader moves it. */
                 if (spec.until == WAIT_UNTIL_ALL && step->state == STEP_UNDER_WAY &&

@@ -7,11 +7,6 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 
-static void adopt(LeftDown *list, const Unit *record) {
-        if (list && record)
-                left_down_adopt(list, &record->left_down);
-}
-
 /* A copy on a broken machine looks well until it fails again, and must not pass for the one that is
  * left to serve. */
 static void find_unproven(Client *client, const Step *step) {
@@ -32,24 +27,20 @@ void run_read_left_down(const Run *run) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page units = { 0 };
 
-        FOREACH_STEP (step, &run->rollout) {
-                if (!step_is_under_way(step))
-                        continue;
-                if (step->left_down)
+        FOREACH_STEP (step, &run->rollout)
+                if (step_is_under_way(step) && step->left_down)
                         xstrlist_add_once(&names, step->change->name);
-                FOREACH_USER (user, &step->users)
-                        if (user->unit->is_global)
-                                xstrlist_add_once(&names, user->unit->node.key);
-        }
         if (names.n_items == 0 ||
             client_list(run->cli->client, LIST_UNITS_TO_CHANGE, (ListScope){ .units = &names },
                         &units, &(Diag){ 0 }) < 0)
                 return;
-        FOREACH_STEP (step, &run->rollout)
-                adopt(step->left_down, page_find_unit(&units, step->change->name));
-        FOREACH_IN_MAP (UserUnit, unit, &run->rollout.users.units, node)
-                adopt(unit->left_down, page_find_unit(&units, unit->node.key));
-        FOREACH_STEP (step, &run->rollout)
+        FOREACH_STEP (step, &run->rollout) {
+                const Unit *record = page_find_unit(&units, step->change->name);
+
+                if (!record || !step->left_down)
+                        continue;
+                left_down_adopt(step->left_down, &record->left_down);
                 if (step_is_under_way(step) && left_down_count(step) > 0)
                         find_unproven(run->cli->client, step);
+        }
 }

@@ -38,29 +38,11 @@ typedef struct Run {
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
         LostWatch watches[_DOWN_GOAL_MAX];
-        UpdateProgress unstored; /* if there is no stored update: only its lists of dependents */
-        StrList stopped; /* its own units that have been stopped, and are started at the end */
-        bool has_brought_back; /* it has requested the start of a unit that went down with others */
-        bool has_unsaved;      /* the progress must be stored before the next request */
-        bool has_dependents;   /* at the beginning, a copy needed a unit that is to be restarted */
 } Run;
-
-/* The progress of the run's update. */
-static inline UpdateProgress *run_progress(Run *run) {
-        UpdateRecord *update = run->rollout.policy->update;
-
-        return update ? &update->progress : &run->unstored;
-}
 
 /* send.c: send the requests in order, and print the accepted changes. `ret_n_sent` is how many were
  * accepted. Returns 0, or a negative errno with a message. */
 [[nodiscard]] int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
-
-/* Add to one of the lists of that progress, and set Run.has_unsaved if the item is new. */
-void run_add_progress(Run *run, StrList *list, const char *item);
-
-/* Store the update if Run.has_unsaved says so. The only error is -ECANCELED: the update was lost. */
-[[nodiscard]] int run_save_progress(Run *run, Diag *diag);
 
 /* Record in the cluster which contents have failed; with `is_final` also which have passed. An error is
  * only a warning. */
@@ -110,109 +92,38 @@ void run_warn_of_data(const Run *run);
 /* Name the old copies that still run beside the units that were restarted or replaced. */
 void run_warn_of_old_copies(const Run *run);
 
-/* left-down.c: for the steps that are under way, and for their users, call left_down_adopt(); and set
+/* left-down.c: for the steps that are under way, call left_down_adopt(); and set
  * LeftDown.unproven. Errors are ignored. */
 void run_read_left_down(const Run *run);
 
-/* users.c: find the users of the steps. Read the records of those that may be restarted next, since
- * somebody may have stopped them. Both return as run_send(). */
-[[nodiscard]] int run_find_users(Run *run, Diag *diag);
-[[nodiscard]] int run_read_users(const Run *run, Diag *diag);
+/* neighbours.c: before the first request, find the dependents of the steps. Returns as run_send(). */
+[[nodiscard]] int run_find_dependents(Run *run, Diag *diag);
 
-/* Read these units or their states, with all instances of their templates. Returns as run_send(). */
-[[nodiscard]] int run_read_services(const Run *run, ListKind kind, const StrList *names,
-                                    Page *ret_page, Diag *diag);
+/* Read them once. Returns 1 if the rollout must act, 0, or a negative errno with a message. */
+[[nodiscard]] int run_read_dependents(Run *run, Diag *diag);
 
-/* Read all states of the machines on which the steps may restart other units. Returns as run_send(). */
-[[nodiscard]] int run_read_neighbours(const Run *run, Page *ret_states, Diag *diag);
-
-/* Store the users' lists of copies that are left down. A server that keeps none is no error. */
-void run_store_users(const Run *run);
-
-/* Send a REQUEST_USER. If that is not possible or safe, the wait for the user ends, but not the
- * rollout. */
-void run_restart_user(const Run *run, const Request *request);
-
-/* As client_list(), with retries while the cluster does not answer. */
-[[nodiscard]] int run_list(Client *client, ListKind kind, ListScope scope, Page *ret_page,
-                           Diag *diag);
-
-/* Has somebody stopped the unit, and has nothing started this copy since? The state must have facts. */
-bool copy_is_stopped(const Unit *unit, const UnitState *state);
-
-/* Has something outside fleet stopped the copy after its healthy period? Its start might spoil a
- * backup. Takes NULL. The state must have facts. */
-bool copy_is_kept_down(const Unit *unit, const UnitState *state);
-
-/* Was the unit's last stop before this rollout? Then it does not explain a new failure. */
-bool run_is_after_stop(const Run *run, const Unit *unit);
-
-/* A unit that the start of a copy would pull in, and must not. */
-typedef enum Obstacle {
-        OBSTACLE_NONE,
-        OBSTACLE_PENDING, /* somebody is stopping or restarting it */
-        OBSTACLE_UNSAFE,  /* its own request or its version has failed, or it is a stopped job */
-        OBSTACLE_STOPPED, /* somebody has stopped it, so the copy is not meant to run */
-} Obstacle;
-
-enum { RUN_POLL_MS = 250 }; /* between two reads of a state that is awaited */
-
-/* Returns an Obstacle, or a negative errno with a message. OBSTACLE_PENDING means that it has waited
- * for one to clear, for up to ten minutes, so the caller must read the copy again. `ret_beside` gets
- * the states of the copy's machine; the caller calls page_done(). */
-[[nodiscard]] int run_find_obstacle(Client *client, const UnitState *state, Page *ret_beside,
+/* Read all states of these machines, or of all if that is NULL. Returns as run_send(). */
+[[nodiscard]] int run_read_machines(const Run *run, const StrList *machines, Page *ret_states,
                                     Diag *diag);
 
-/* How the run of a watched copy has ended. */
-typedef enum RunEnd {
-        RUN_END_NONE, /* it still runs */
-        RUN_END_CRASH,
-        RUN_END_OTHER,
-} RunEnd;
+/* check.c: add the copies that are due because of the command's units. Returns as run_send(). */
+[[nodiscard]] int run_find_due(Run *run, Diag *diag);
 
-/* watch.c: watch a copy that is up, at most `until` then. The state must have facts. Returns a RunEnd,
- * or a negative errno with a message. */
-[[nodiscard]] int run_watch_copy(Client *client, const UnitState *state, Deadline until,
-                                 Diag *diag);
+/* Is one of the dependents on its way? So is one that has just failed a step by a conflict. */
+bool run_awaits_dependents(Run *run);
 
-/* dependents.c: does the rollout look after the copies that systemd restarts with the step's unit? */
-bool step_has_dependents(const Step *step, const RolloutPolicy *policy);
+/* Which dependents are down. */
+typedef enum Debt {
+        DEBT_NONE,
+        DEBT_OTHER,
+        DEBT_OWN, /* one is a unit of the command */
+} Debt;
 
-/* Before the first request: note which of those copies are down already. `states` has all units of
- * the steps' machines. Returns as run_send(). */
-[[nodiscard]] int run_find_down_dependents(Run *run, const Page *states, Diag *diag);
+/* Name them, and warn of those that somebody else keeps down. */
+Debt run_report_dependents(Run *run);
 
-/* After the last request: list the copies that it has missed. Returns as run_send(). */
-[[nodiscard]] int run_find_late_dependents(Run *run, Diag *diag);
-
-/* List the copies that these requests restart. Returns as run_send(). */
-[[nodiscard]] int run_note_dependents(Run *run, const Requests *requests, Diag *diag);
-
-/* Add a copy to UpdateProgress.dependents. It needs only its name, machine and hash. */
-void run_add_dependent(Run *run, const UnitState *copy);
-
-/* Add a copy, or its entry, to that list and to `awaited`. */
-void run_await_copy(Run *run, const UnitState *copy);
-void run_await_dependent(Run *run, const char *entry);
-
-/* Likewise for the copies that need one of the units, unless they are down. The states must have
- * facts. */
-void run_await_dependents_of(Run *run, const Page *states, const StrList *names);
-
-/* Is the copy in UpdateProgress.awaited? */
-bool run_is_awaited(Run *run, const UnitState *copy);
-
-/* After the rollout: remove the copies that it has watched itself, or will prune. */
-void run_forget_settled(Run *run);
-
-/* excluded.c: list the copies that the update has stopped by Conflicts=. Returns as run_send(). */
-[[nodiscard]] int run_find_excluded(Run *run, Diag *diag);
-
-/* The copy has been stopped. Add it to `stopped` if it is the command's own, or else warn. */
-void run_take_stop(Run *run, const UnitState *state);
-
-/* recover.c: as rollout_recover(). */
-[[nodiscard]] int run_recover(Run *run, RecoveryScope scope, Diag *diag);
+/* Start the command's services that have stopped with a pruned unit. Returns as wait_for_units(). */
+[[nodiscard]] int run_start_parts(Run *run, Diag *diag);
 
 /* serving.c: in an apply, await the started services until they serve, and fail the steps of those that
  * do not. Returns as run_send(). */

@@ -10,11 +10,13 @@
 #include "fleetctl/rollout/data.h"
 #include "fleetctl/rollout/passed.h"
 #include "fleetctl/rollout/run/private.h"
-#include "fleetctl/units/expand.h"
+
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/level.h"
+
+enum { POLL_MS = 250 };
 
 RolloutPolicy rollout_policy(const Options *options) {
         return (RolloutPolicy){
@@ -43,9 +45,6 @@ static void run_done(Run *run) {
         }
         for (DownGoal goal = 0; goal < _DOWN_GOAL_MAX; goal++)
                 lost_watch_done(&run->watches[goal]);
-        strlist_done(&run->unstored.dependents);
-        strlist_done(&run->unstored.awaited);
-        strlist_done(&run->stopped);
         rollout_done(&run->rollout);
 }
 
@@ -258,142 +257,6 @@ static void roll_out(Run *run) {
                 stop(run, words ? words->wait_error : "Stopped", r, &diag, NULL, 0);
 }
 
-/* --- services that went down with others --- */
-
-/* Reads the units again, by the same kind of request as the snapshot. Returns as snapshot_read(). */
-static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapshot, Diag *diag) {
-        const Changes *changes = run->rollout.changes;
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-        Selection selection = { .prefixes = &prefixes };
-        int r = SELECTION_E_WHOLE;
-
-        for (size_t i = 0; i < names->n_items; i++)
-                name_add_family(names->items[i], &prefixes);
-        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                selection.wants_globals |= change->is_global;
-        if (run->snapshot->is_part)
-                r = client_select(run->cli->client, selection, &ret_snapshot->units,
-                                  &ret_snapshot->states, diag);
-        ret_snapshot->is_part = r == 0;
-        if (r <= 0)
-                return r;
-        snapshot_done(ret_snapshot);
-        return snapshot_read(run->cli->client, &prefixes, ret_snapshot, diag);
-}
-
-static bool has_reverted(const Rollout *rollout) {
-        FOREACH_STEP (step, rollout)
-                if (step->revert != REVERT_NONE)
-                        return true;
-        return false;
-}
-
-/* A deployment's way back may take several rollouts, and recovers the copies after the last. */
-static bool recovers_later(const RolloutPolicy *policy) {
-        return policy->is_deployment && policy->is_take_back;
-}
-
-static void leave_out_tried(Run *run, StrList *names) {
-        const StrList *awaited = &run_progress(run)->awaited;
-
-        if (rollout_has_succeeded(&run->rollout, true)) {
-                FOREACH_IN_ARRAY (char *, entry, awaited->items, awaited->n_items)
-                        if (!recovers_later(run->rollout.policy))
-                                strlist_remove(names, dependent_name(*entry).unit);
-                return;
-        }
-        FOREACH_USER (user, &run->rollout.users.copies)
-                if (user->was_tried && user_is_left_down(user))
-                        strlist_remove(names, user->unit->node.key);
-}
-
-static void note_not_back(Run *first, const Step *step) {
-        const Change *change = step->change;
-        const char *machine = change->machine ?: change->current->machine_id;
-
-        xstrlist_add_once(&first->result.users, step->service->name);
-        if (machine)
-                run_add_dependent(first, &(UnitState){ change->name, machine, change->becomes });
-}
-
-/* systemd restarts units that need an updated unit, and stops units that need a crashed or pruned one.
- * This awaits the restarted units and starts the stopped ones. Returns whether all of them run. */
-static bool bring_back(Run *first, bool has_pruned) {
-        const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
-                                       .on_failure = FAILURE_STOPS_SERVICE,
-                                       .runs = RUNS_ARE_LEFT,
-                                       .is_take_back = first->rollout.policy->is_take_back,
-                                       .is_rollback = first->rollout.policy->is_rollback ||
-                                                      has_reverted(&first->rollout),
-                                       .healthy_for.is_given = true,
-                                       .block_attempts = first->rollout.policy->block_attempts };
-        _cleanup_(snapshot_done) Snapshot snapshot = { 0 };
-        _cleanup_(changes_done) Changes changes = { 0 };
-        _cleanup_(strlist_done) StrList names = { 0 }, activators = { 0 };
-        _cleanup_(run_done)
-                Run run = { .cli = first->cli, .snapshot = &snapshot, .began_us = first->began_us };
-        Diag diag = { 0 };
-        int r;
-
-        rollout_list_unwatched(&first->rollout, has_pruned, &names);
-        rollout_list_users(&first->rollout, first->snapshot, &names);
-        leave_out_tried(first, &names);
-        FOREACH_IN_ARRAY (char *, name, first->stopped.items, first->stopped.n_items)
-                xstrlist_add_once(&names, *name);
-        if (!has_pruned)
-                rollout_list_activators(&first->rollout, &activators);
-        for (size_t i = 0; i < activators.n_items; i++)
-                xstrlist_add_once(&names, activators.items[i]);
-        if (names.n_items == 0)
-                return true;
-        r = read_again(first, &names, &snapshot, &diag);
-        if (r < 0) {
-                (void)cli_fail_because("Cannot check that the other units still run", r, &diag);
-                return false;
-        }
-
-        unwatched_find_changes(&names, &activators, &first->snapshot->states, &snapshot, &changes);
-        if (rollout_make(&changes, &policy, &run.rollout) == 0) {
-                FOREACH_STEP (step, &run.rollout)
-                        if (!policy.block_attempts.is_given)
-                                step->timeout_ms = step->change->options.timeout_ms;
-                roll_out(&run);
-        }
-        FOREACH_STEP (step, &run.rollout)
-                if (step->state == STEP_FAILED)
-                        note_not_back(first, step);
-        first->has_brought_back = run.result.has_asked;
-        return rollout_has_succeeded(&run.rollout, false);
-}
-
-static size_t count_done(const Rollout *rollout) {
-        size_t n = 0;
-
-        FOREACH_STEP (step, rollout)
-                n += step->state == STEP_DONE;
-        return n;
-}
-
-/* As bring_back(). By Conflicts=, its starts may stop a copy that has passed. That step then fails, and
- * the units that went down with the copy return after its revert. */
-static bool bring_back_and_check(Run *run) {
-        const bool all_run = bring_back(run, false);
-        const size_t n_done = count_done(&run->rollout);
-        Diag diag = { 0 };
-        int r;
-
-        strlist_done(&run->stopped);
-        if (!run->has_brought_back)
-                return all_run;
-        r = run_observe(run, &diag);
-        if (r < 0) {
-                (void)cli_fail_because("Cannot check that the other units still run", r, &diag);
-                return false;
-        }
-        roll_out(run);
-        return count_done(&run->rollout) == n_done ? all_run : bring_back(run, false);
-}
-
 /* --- the end --- */
 
 static int compare_last_first(const void *a, const void *b) {
@@ -448,15 +311,6 @@ static void make_result(Run *run, bool is_pruned) {
                 if (has_failed_for_good(step))
                         xstrlist_add_once(&result->down, step->service->name);
         }
-        FOREACH_USER (user, &run->rollout.users.copies) {
-                if (!user_is_left_down(user))
-                        continue;
-                xstrlist_add_once(&result->users, user->unit->service->node.key);
-                /* Its own step would only have tried the same content. */
-                if (user->was_tried && user->own && user->own->state == STEP_LEFT &&
-                    user->own->change->kind == CHANGE_STATE)
-                        xstrlist_add_once(&result->down, user->own->service->name);
-        }
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items) {
                 result->has_more |= item->kind == CHANGE_LATER;
                 if (item->kind == CHANGE_LATER || (item->kind == CHANGE_PRUNE && !is_pruned))
@@ -505,126 +359,67 @@ static void print_summary(const Run *run, bool is_pruned) {
                      rollout_has_succeeded(rollout, false) ? stdout : stderr);
 }
 
-static bool check_users(const Run *run) {
-        const char *missing = rollout_find_missing_user(&run->rollout, run->snapshot);
+/* Meanwhile, a copy that has passed may fail, and its revert restarts the dependents again. */
+static int await_dependents(Run *run, Diag *diag) {
+        int r = run_find_due(run, diag);
 
-        if (missing)
-                (void)cli_fail(
-                        "Unit %s runs nowhere since an update has restarted it; see: fleetctl why %s",
-                        missing, missing);
-        return !missing;
-}
-
-/* Has an unchanged unit of the command failed a try, and is it still down? */
-static bool has_failed_user(const Rollout *rollout) {
-        FOREACH_USER (user, &rollout->users.copies)
-                if (user->was_tried && !user->own && !health_is_up(user->health) &&
-                    (user->is_excused || user_is_left_down(user)) &&
-                    changes_search(rollout->changes, user->unit->node.key))
-                        return true;
-        return false;
-}
-
-static bool has_lacked_need(const Step *step) {
-        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
-                if (dependency->must_succeed && dependency->step->state != STEP_DONE)
-                        return true;
-        return false;
-}
-
-/* A stopped service that was only to be started may have failed with a version that is reverted now. */
-static void await_unstarted(Run *run) {
-        FOREACH_STEP (step, &run->rollout) {
-                size_t n_states;
-                const UnitState *states = states_of_unit(&run->snapshot->states, step->change->name,
-                                                         &n_states);
-
-                if (step->change->kind != CHANGE_STATE || step->state == STEP_DONE ||
-                    !has_lacked_need(step))
-                        continue;
-                FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
-                        if (state->is_stopped)
-                                run_await_copy(run, state);
+        while (r == 0 && run->rollout.dependents.copies.n_items > 0) {
+                r = client_waits(run->cli->client, diag) ?: run_observe(run, diag);
+                if (r == 0)
+                        roll_out(run);
+                if (r < 0 || run->rollout.is_stopped || !run_awaits_dependents(run))
+                        break;
+                sleep_ms(POLL_MS);
         }
+        return r;
 }
 
-/* A deployment only lists the copies, since its way back restarts them again. */
-static void recover_after_failure(Run *run) {
+/* An update that is taken back as a whole leaves the dependents to its way back. */
+static Debt check(Run *run) {
+        const RolloutPolicy *policy = run->rollout.policy;
         Diag diag = { 0 };
-
-        if (rollout_has_succeeded(&run->rollout, true) || run->rollout.is_stopped)
-                return;
-        (void)run_find_excluded(run, &(Diag){ 0 });
-        (void)run_find_late_dependents(run, &(Diag){ 0 });
-        if (run->rollout.policy->is_deployment)
-                return;
-        run_forget_settled(run);
-        if (has_reverted(&run->rollout))
-                await_unstarted(run);
-        if (run_recover(run, RECOVER_AWAITED, &diag) == RECOVERY_E_DOWN)
-                (void)cli_fail("Unit %s", diag.message);
-}
-
-/* After a rollout that has succeeded, awaits the copies that it has restarted. Returns false if one
- * is down, or if that is not known. */
-static bool recover_dependents(Run *run) {
-        _cleanup_(strlist_done) StrList awaited = { 0 };
-        Diag diag = { 0 };
+        Debt debt;
         int r;
 
-        if (!rollout_has_succeeded(&run->rollout, true))
-                return true;
-        r = run_find_excluded(run, &diag) ?: run_find_late_dependents(run, &diag);
-        must(strlist_copy(&run_progress(run)->awaited, &awaited));
-        run_forget_settled(run);
-        if (recovers_later(run->rollout.policy) ||
-            (r == 0 && run_progress(run)->dependents.n_items == 0))
-                return true;
-        r = r ?: run_recover(run, RECOVER_MISSING, &diag);
+        if (!policy->is_update || policy->no_block || run->rollout.is_stopped ||
+            (policy->on_failure == FAILURE_REVERTS_ALL &&
+             !rollout_has_succeeded(&run->rollout, true)))
+                return DEBT_NONE;
+        r = await_dependents(run, &diag);
         if (r < 0)
                 stop(run, "Cannot check that the other units still run", r, &diag, NULL, 0);
-        else if (r > 0) {
-                (void)cli_fail("Unit %s", diag.message);
-                run->result.why = diag;
-        }
-        /* This has taken time, in which a copy may have failed. Its revert restarts them again. */
-        if (r >= 0 && run_observe(run, &(Diag){ 0 }) == 0)
+        if (run->rollout.is_stopped)
+                return DEBT_NONE;
+        debt = run_report_dependents(run);
+        show_failures(run);
+        return debt != DEBT_NONE && policy->is_deployment ? DEBT_OWN : debt;
+}
+
+static int prune_and_check(Run *run) {
+        Diag diag = { 0 };
+        int r, code = prune(run);
+
+        if (changes_count(run->rollout.changes, CHANGE_PRUNE) == 0 || run->rollout.policy->no_block)
+                return code;
+        r = run_start_parts(run, &diag);
+        if (r != 0)
+                code = cli_fail("Error starting units: %s", diag_cause(&diag, r));
+        /* Pruning takes time, in which a copy may have failed. */
+        if (run_observe(run, &(Diag){ 0 }) == 0)
                 roll_out(run);
-        if (!rollout_has_succeeded(&run->rollout, true))
-                FOREACH_IN_ARRAY (char *, entry, awaited.items, awaited.n_items)
-                        run_await_dependent(run, *entry);
-        return r == 0;
+        return code;
 }
 
-/* A unit of another set does not keep an admin's update from being complete. */
-static bool lacks_own_dependent(Run *run) {
-        const StrList *awaited = &run_progress(run)->awaited;
-
-        FOREACH_IN_ARRAY (char *, entry, awaited->items, awaited->n_items)
-                if (changes_search(run->rollout.changes, dependent_name(*entry).unit))
-                        return true;
-        return run->rollout.policy->is_deployment;
-}
-
+/* A unit of another set fails an admin's command, but does not keep its update from being complete. */
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
-        const bool has_recovered = recover_dependents(run);
-        bool others_run = bring_back_and_check(run) &&
-                          (has_recovered || !lacks_own_dependent(run)) && check_users(run);
-        const bool prunes = others_run && rollout_has_succeeded(rollout, true);
-        int code = prunes ? prune(run) : EXIT_OK;
+        const Debt debt = check(run);
+        const bool prunes = debt != DEBT_OWN && rollout_has_succeeded(rollout, true);
+        int code = prunes ? prune_and_check(run) : EXIT_OK;
         bool is_ok;
 
-        if (prunes && changes_count(rollout->changes, CHANGE_PRUNE) > 0) {
-                others_run = bring_back(run, true);
-                /* Pruning takes time, in which a copy may have failed. */
-                if (run_observe(run, &(Diag){ 0 }) == 0)
-                        roll_out(run);
-        }
         run_send_verdicts(run, true);
-        recover_after_failure(run);
         make_result(run, prunes && code == EXIT_OK);
-
         run_warn_of_data(run);
         run_warn_of_old_copies(run);
         is_ok = rollout_has_succeeded(rollout, false);
@@ -635,14 +430,13 @@ static int conclude(Run *run) {
         data_report_copies(run->cli->client, rollout->changes);
         if (run->result.has_passed)
                 code = run_confirm_taken_down(run);
-        return is_ok && others_run && has_recovered && !has_failed_user(rollout) ? code
-                                                                                 : EXIT_FAILED;
+        return is_ok && debt == DEBT_NONE ? code : EXIT_FAILED;
 }
 
-static void find_users(Run *run) {
+static void find_dependents(Run *run) {
         const RolloutWords *words = run->rollout.policy->words;
         Diag diag = { 0 };
-        const int r = run_find_users(run, &diag);
+        const int r = run_find_dependents(run, &diag);
 
         if (r < 0)
                 stop(run, words ? words->ask_error : "Stopped", r, &diag, NULL, 0);
@@ -666,7 +460,7 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         if (r == 0) {
                 run_mark_bad_versions(&run);
                 run_find_unsteady(&run);
-                find_users(&run);
+                find_dependents(&run);
                 run_watch_taken_down(&run);
                 roll_out(&run);
                 await_serving(&run);
@@ -682,8 +476,15 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         return code;
 }
 
-int rollout_recover(const Cli *cli, const RolloutPolicy *policy, RecoveryScope scope, Diag *diag) {
-        _cleanup_(run_done) Run run = { .cli = cli, .rollout.policy = policy };
+int rollout_check(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
+                  const RolloutPolicy *policy, RolloutResult *ret_result) {
+        _cleanup_(run_done)
+                Run run = { cli, snapshot, { policy, changes }, .began_us = env_system_us() };
+        Debt debt;
 
-        return run_find_excluded(&run, diag) ?: run_recover(&run, scope, diag);
+        find_dependents(&run);
+        debt = check(&run);
+        run.result.has_passed = debt != DEBT_OWN && !run.rollout.is_stopped;
+        *ret_result = run.result;
+        return debt == DEBT_NONE && run.result.has_passed ? EXIT_OK : EXIT_FAILED;
 }

@@ -64,37 +64,34 @@ static int check_concurrent(const Run *run, const Requests *requests, Diag *diag
 
 /* --- the stored update --- */
 
-void run_add_progress(Run *run, StrList *list, const char *item) {
-        run->has_unsaved |= !strlist_has(list, item);
+/* Returns whether the item is new. */
+static bool add_progress(StrList *list, const char *item) {
+        const bool is_new = !strlist_has(list, item);
+
         xstrlist_add_once(list, item);
+        return is_new;
 }
 
 /* Failures are saved before the revert, or a process that takes the update over would retry the failed
- * version. */
-static void note_failures(Run *run) {
+ * version. A revert is more urgent than this write, and the next heartbeat repeats it. So the only
+ * error is -ECANCELED: the update was lost. */
+static int save_failures(const Run *run, Diag *diag) {
         UpdateRecord *update = run->rollout.policy->update;
+        bool has_news = false;
+        Diag why = { 0 };
 
         /* The lists say whose new version has failed. */
         if (!update || run->rollout.policy->is_take_back)
-                return;
+                return 0;
         FOREACH_STEP (step, &run->rollout) {
                 const Service *service = step->service;
 
                 if (service->has_failed || step->gave_way_to)
-                        run_add_progress(run, &update->progress.failed, service->name);
+                        has_news |= add_progress(&update->progress.failed, service->name);
                 if (service->is_blameless || (step->gave_way_to && !service->has_failed))
-                        run_add_progress(run, &update->progress.blameless, service->name);
+                        has_news |= add_progress(&update->progress.blameless, service->name);
         }
-}
-
-/* A revert is more urgent than this write, and the next heartbeat repeats it. */
-int run_save_progress(Run *run, Diag *diag) {
-        UpdateRecord *update = run->rollout.policy->update;
-        const bool is_due = update && run->has_unsaved;
-        Diag why = { 0 };
-
-        run->has_unsaved = false;
-        if (is_due && updates_put(run->cli->client, update, &why) == -ECANCELED)
+        if (has_news && updates_put(run->cli->client, update, &why) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", why.message);
         return 0;
 }
@@ -145,8 +142,7 @@ static size_t count_distinct(const Request *requests, size_t n_requests) {
         _cleanup_(hash_map_done) HashMap names = { 0 };
         size_t n = 0;
 
-        while (n < n_requests && requests[n].kind != REQUEST_USER &&
-               xhash_map_add(&names, &nodes[n], requests[n].unit.name))
+        while (n < n_requests && xhash_map_add(&names, &nodes[n], requests[n].unit.name))
                 n++;
         return n;
 }
@@ -204,22 +200,16 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
         int r;
 
         *ret_n_sent = 0;
-        note_failures(run);
-        r = run_note_dependents(run, requests, diag) ?: run_save_progress(run, diag);
+        r = save_failures(run, diag);
         if (r == 0 && requests->n_items > 0 && run->rollout.policy->is_update)
                 r = check_concurrent(run, requests, diag);
-        if (r == 0)
-                run_store_users(run);
+
         while (r == 0 && *ret_n_sent < requests->n_items) {
                 const Request *next = requests->items + *ret_n_sent;
                 const size_t n = count_distinct(
                         next, MIN(requests->n_items - *ret_n_sent, PLAN_MAX_UNITS));
 
-                if (n == 0) {
-                        run_restart_user(run, next);
-                        ++*ret_n_sent;
-                } else
-                        r = send_together(run, next, n, ret_n_sent, diag);
+                r = send_together(run, next, n, ret_n_sent, diag);
         }
         if (r == 0 && is_stored && requests->n_items > 0)
                 save_creation(run);

@@ -220,18 +220,6 @@ static int inherit_unfinished(StrList *newer, const UpdateRecord *last,
         return r;
 }
 
-static int add_all(const StrList *from, StrList *to) {
-        FOREACH_IN_ARRAY (char *, item, from->items, from->n_items)
-                if (strlist_add_once(to, *item) < 0)
-                        return -ENOMEM;
-        return 0;
-}
-
-int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other) {
-        return add_all(&other->progress.dependents, &record->progress.dependents)
-                       ?: add_all(&other->progress.awaited, &record->progress.awaited);
-}
-
 int update_inherit(UpdateRecord *record, const UpdateRecord *last, const ReleasesRecord *releases) {
         const bool has_failed = last->progress.is_reverting || last->progress.failed.n_items > 0;
         const StrList *pending = has_failed ? &last->services : &last->progress.pending;
@@ -242,11 +230,6 @@ int update_inherit(UpdateRecord *record, const UpdateRecord *last, const Release
         strlist_done(&progress->pending);
         strlist_done(&progress->dependents);
         strlist_done(&progress->awaited);
-        /* If `last` has not ended, nobody has been told of these copies yet. */
-        if (strlist_copy(&last->progress.dependents, &progress->dependents) < 0 ||
-            (update_is_active(last) &&
-             strlist_copy(&last->progress.awaited, &progress->awaited) < 0))
-                return -ENOMEM;
         if (release_is_unfinished(releases->outcome)) {
                 int r = strlist_copy(&last->progress.formers, &progress->formers);
 
@@ -332,11 +315,6 @@ int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
                 update_next(record, UPDATE_EVENT_SUPERSEDE);
         else
                 update_next(record, can_revert ? UPDATE_EVENT_REVERT : UPDATE_EVENT_OVERRULE);
-        if (!update_is_active(record) && record->kind == UPDATE_DEPLOY &&
-            later->kind != UPDATE_DEPLOY && record->progress.dependents.n_items > 0) {
-                strlist_done(&record->progress.pending);
-                record->retry_s = UPDATE_RETRY_FIRST_S;
-        }
         return update_set_owner(record, NULL) ?: update_blame(record, later);
 }
 
@@ -347,15 +325,6 @@ bool update_is_notable(const UpdateRecord *record) {
                 return true;
         return !record->is_outdated && record->n_tries > 0 &&
                (record->state == UPDATE_FAILED || record->state == UPDATE_ABANDONED);
-}
-
-bool update_has_restarted(const UpdateRecord *record, const char *unit) {
-        const StrList *dependents = &record->progress.dependents;
-
-        FOREACH_IN_ARRAY (char *, entry, dependents->items, dependents->n_items)
-                if (begins_with(*entry, unit) && (*entry)[strlen(unit)] == ' ')
-                        return true;
-        return false;
 }
 
 static const char *activity_of(const UpdateRecord *record) {

@@ -98,10 +98,10 @@ typedef struct UpdateProgress {
         StrList newer;
         StrList pending; /* services that an earlier way back has not finished: retries take these */
 
-        /* "UNIT MACHINE HASH": copies in any set that systemd has restarted with the update's units,
-         * and that have not passed since. A deployment inherits them, and the leader retries them. */
+        /* Only 2.4.0 writes these. "UNIT MACHINE HASH": copies that systemd has restarted with the
+         * update's units, and that have not passed since. */
         StrList dependents;
-        StrList awaited; /* those that must pass before this update can succeed */
+        StrList awaited; /* some of those */
 } UpdateProgress;
 
 /* update/<number>. Written by the API for the owner, and by the leader when it takes over. Strings may
@@ -194,9 +194,6 @@ static inline bool update_has_work(const UpdateRecord *record) {
 /* Has the service failed in this update, with its new version as the cause? */
 bool update_blames(const UpdateRecord *record, const char *service);
 
-/* Add the copies that `other` has restarted or stopped, and not brought back. Returns 0 or -ENOMEM. */
-[[nodiscard]] int update_inherit_dependents(UpdateRecord *record, const UpdateRecord *other);
-
 /* Give a new deployment the way back that `last`, the set's previous one, has not finished. Returns 0
  * or -ENOMEM. */
 [[nodiscard]] int update_inherit(UpdateRecord *record, const UpdateRecord *last,
@@ -237,9 +234,6 @@ ReleaseOutcome update_event_outcome(UpdateEvent event);
 
 /* Has the update work, or did it fail or get abandoned after a takeover, and is not outdated? */
 bool update_is_notable(const UpdateRecord *record);
-
-/* Is a copy of the unit among the update's `dependents`? */
-bool update_has_restarted(const UpdateRecord *record, const char *unit);
 
 /* Append a sentence that says who runs the update or how it ended, and its last error. The sentence may
  * contain text that users supplied. Errors as buf_append(). */

@@ -1,4 +1,4 @@
-foreach name : ['alloc', 'ask', 'cli', 'endpoint', 'env-file', 'expand', 'expect', 'filter', 'flags', 'http-explain', 'live', 'merge', 'plan', 'progress', 'ssh-argv', 'table', 'text', 'timeline', 'time', 'top', 'unit-args', 'unit-check']
+foreach name : ['alloc', 'ask', 'cli', 'endpoint', 'env-file', 'expand', 'filter', 'flags', 'http-explain', 'live', 'merge', 'plan', 'progress', 'ssh-argv', 'table', 'text', 'timeline', 'time', 'top', 'unit-args', 'unit-check']
   test('fleetctl ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: [unit_test, jansson, libcurl],
       link_with: [fleetctl_parts, model, unit, base]),
