@@ -21,11 +21,11 @@
 #include "lib/base/log.h"
 #include "lib/base/system/datagram.h"
 #include "lib/base/system/file.h"
-#include "lib/base/system/state.h"
 #include "machine/span.h"
 #include "machine/state/runtime.h"
 #include "programs/net/kernel.h"
 #include "programs/net/pass.h"
+#include "programs/net/run.h"
 
 enum {
         SETTLE_MS = 10, /* for events that come together */
@@ -165,13 +165,14 @@ static int serve(void) {
         return EXIT_SUCCESS;
 }
 
-/* A running fleet-net would put back what is taken down, so its plan goes first. */
+/* The service would put back what is taken down. Where systemd does not answer, it does not run. */
 static int take_down(void) {
         Diag diag = { 0 };
-        int r = state_remove(STATE_NETWORK_PLAN, &diag);
+        int r;
 
-        (void)file_remove_tree(NETWORK_DIRECTORY);
-        r = r ?: net_take_down(&diag);
+        (void)net_run((const char *[]){ "systemctl", "stop", "fleet-net.service", NULL }, NULL,
+                      NULL, NULL);
+        r = net_take_down(&diag) ?: file_remove_tree(NETWORK_DIRECTORY);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot take the network down: %s", diag_cause(&diag, r));
         return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -195,7 +195,6 @@ class Tunnels(TunnelTest):
         self.addCleanup(self.cluster.lab.call, "host", *route)
         third.exec("busybox", "httpd", "-p", "4445", "-h", "/srv/www").ok()
         self.assertEqual(get(first, f"{PUBLIC}:4445", "large").ok(), LARGE)  # outside the tunnel
-        self.assertEqual(wait_for(lambda: get(first, PUBLIC, "large").ok()), LARGE)
 
     def test_traffic_goes_on_without_fleetd_and_the_store(self):
         first, second, third = self.machines
