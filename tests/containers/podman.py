@@ -6,6 +6,7 @@
 """
 
 import os
+import shutil
 
 from harness import ClusterTest, Machine, wait_for
 
@@ -61,6 +62,13 @@ class Registry:
             rm -r /tmp/image"""
         self.machine.exec("sh", "-ec", make, f"{REGISTRY}/{name}", *(f"--change=VOLUME {path}" for path in volumes)).ok()
         return f"{REGISTRY}/{name}"
+
+    def push_archive(self, name, archive, *changes):
+        """Make an image of a tar file of the host. `changes` are as for podman import."""
+        if not (self.machine.root / "root/image.tar").exists():
+            shutil.copy(archive, self.machine.root / "root/image.tar")
+        script = 'podman import -q "$@" /root/image.tar "$0" && podman push -q --compression-level=1 "$0"'
+        self.machine.exec("sh", "-c", script, f"{REGISTRY}/{name}", *(f"--change={change}" for change in changes), timeout_s=900).ok()
 
 
 class PodmanTest(ClusterTest):

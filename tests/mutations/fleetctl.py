@@ -94,7 +94,7 @@ MUTATIONS = [
      "change->unfinished_job",
      "tests/unit/fleetctl/test-rollout", "after an instance has failed, the others are left alone"),
     ("apply-prunes-an-empty-checkout", "fleetctl/plan/changes.c",
-     "comparison->n_pruned * 2 > comparison->n_members",
+     "comparison->n_strays * 2 > comparison->n_members",
      "comparison->n_pruned > comparison->n_members",
      "tests/unit/fleetctl/test-changes", "--prune destroys at most half of a set"),
     ("apply-prunes-other-sets", "fleetctl/plan/changes.c",

@@ -455,7 +455,8 @@ class Spreading(ImportTest):
         return {name[4:-10]: found[1] for name, text in self.written().items() if (found := re.search(r"MachineOf=app-(.*)\.container", text))}
 
     def test_replicas_are_instances_in_a_network_that_spans_machines(self):
-        web = {"deploy": {"replicas": 3}, "ports": ["8000:8000"], "volumes": ["/cache"], "depends_on": {"seed": {"condition": "service_completed_successfully"}}}
+        web = {"deploy": {"replicas": 3}, "ports": ["8000:8000"], "volumes": ["/cache"],
+               "depends_on": {"seed": {"condition": "service_completed_successfully"}}}
         self.spread("--spread --domain=web=a.org", web=web, db={**self.DB, "scale": 1}, proxy={"depends_on": {"web": {}, "db": {"required": False}}},
                     seed={"depends_on": {"db": {"condition": "service_healthy"}}})
         self.assertEqual(self.values("(?:Network|Volume|PublishPort|Port|ImageVolumes|WaitFor|Instances)", "app-web@.container"),
@@ -466,8 +467,9 @@ class Spreading(ImportTest):
         self.assertNotIn("apart", self.say("plan app"))
 
     def test_only_what_shares_something_stays_together(self):
-        self.spread(db=self.DB, dump={"volumes": ["rows:/r:ro"], "depends_on": ["db"]}, app={"volumes": ["./data:/d"]}, cdn={"volumes": ["./data/public:/p:ro"]},
-                    other={"volumes": ["./data2:/d", "/etc/localtime:/etc/localtime:ro"]}, vpn={}, guest={"network_mode": "service:vpn"}, free={"ports": ["80"]})
+        self.spread(db=self.DB, dump={"volumes": ["rows:/r:ro"], "depends_on": ["db"]}, app={"volumes": ["./data:/d"]},
+                    cdn={"volumes": ["./data/public:/p:ro"]}, other={"volumes": ["./data2:/d", "/etc/localtime:/etc/localtime:ro"]},
+                    vpn={}, guest={"network_mode": "service:vpn"}, free={"ports": ["80"]})
         self.assertEqual(self.ties(), {"dump": "db", "cdn": "app", "guest": "vpn"})
 
     def test_what_needs_its_machine_stays_with_the_same_data(self):
