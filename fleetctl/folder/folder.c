@@ -289,6 +289,14 @@ void states_apply(const char *text, const char *path, Folder *folder, StrList *r
         }
 }
 
+/* Span= says what a network is, and not where it runs. */
+static bool has_own_requirements(const UnitFile *file) {
+        FOREACH_OPTION (option, file, "X-Fleet", NULL)
+                if (!streq(option->name, "Span"))
+                        return true;
+        return false;
+}
+
 /* Stops early if a limit is reached; that is then one of the faults. */
 static void build(Builder *builder) {
         _cleanup_(freep) char *states_path = source_join(builder->path, "fleet.states");
@@ -306,7 +314,7 @@ static void build(Builder *builder) {
                 /* A network, volume or image is installed wherever a unit names it, and needs no
                  * machine of its own. */
                 if (quadlet_is_resource(quadlet_kind(unit->name)) &&
-                    !unit_file_has_section(unit->file, "X-Fleet"))
+                    !has_own_requirements(unit->file))
                         unit->desired = JOB_STATE_INACTIVE;
                 check_name_conflicts(builder, unit);
         }

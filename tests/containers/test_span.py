@@ -121,6 +121,7 @@ class Span(NetworkTest):
             "stage.pod": "[Pod]\nNetwork=stage.network\nNetworkAlias=web\nPublishPort=8090:80\n[X-Fleet]\nMachineMetadata=hostname=m2\n",
             "stage-web.container": container("stage", "m2", "Pod=stage.pod"),
         }).ok()
+        self.assertEqual(self.cluster.active_on("shop.network"), set(), "a network needs no machine of its own")
         self.app, self.db, self.stage = Container(m1, "systemd-app"), Container(m2, "DB"), Container(m2, "systemd-stage-infra")
         wait_for(lambda: get(self.app, "web", "db") == ["web:1", "db:1"], 30, "the names lead to the containers")
 
