@@ -347,6 +347,14 @@ static void mark_request_done(AgentUnit *unit) {
                 set_course(unit, COURSE_UP);
 }
 
+/* Has somebody stopped it, with this request or an earlier one? New content alone is no stop. */
+static bool is_left_stopped(const AgentUnit *unit, const ScheduleRecord *former) {
+        if (agent_course(unit) == COURSE_STOPPED && !agent_assignment_starts(former))
+                return agent_assignment(unit) && !agent_assignment_starts(&unit->assignment);
+        return is_asked_to_stop(unit) && (former->desired == JOB_STATE_LAUNCHED ||
+                                          streq(former->file, unit->assignment.file));
+}
+
 static void mark_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const uint64_t request = agent_request(&unit->assignment);
 
@@ -354,9 +362,7 @@ static void mark_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
                 seen_of(unit)->request = (uint32_t)request;
         if (former->generation > 0 && agent_request(former) != request)
                 agent_end_due(unit,
-                              is_asked_to_stop(unit) && streq(former->file, unit->assignment.file)
-                                      ? COURSE_STOPPED
-                                      : COURSE_UNKNOWN);
+                              is_left_stopped(unit, former) ? COURSE_STOPPED : COURSE_UNKNOWN);
 }
 
 /* What an earlier run has left */

@@ -4,7 +4,7 @@
 import signal
 
 from harness import TTL_S, wait_for
-from test_dependents import NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
+from test_dependents import IS_DOWN, NO_LIMIT, QUICK, STAYS_DOWN, DependentsTest, beside
 from test_deploy import DEPLOYABLE, versioned
 from test_needed_services import NEEDS_PROXY
 from tiers import trixie
@@ -14,6 +14,7 @@ from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, if_marked, job, serv
 BACKS_UP = f"until test -e {SCRATCH}/go; do sleep 0.1; done; touch {SCRATCH}/saved"
 WAITS = "waits for backup.service (Conflicts=), which has not finished"
 WAS_STOPPED = "has been stopped, and stays down"
+RETURNS_LATER = "app.service is down, and its machine starts it as soon as it can"
 
 
 def backup(excluded, **sections):
@@ -35,6 +36,9 @@ class BackupTest(DependentsTest):
             return state["active"] in ("inactive", "failed") and state["generation"] > 0
 
         wait_for(is_reported, what=f"{name} is reported as down")
+
+    def await_due(self, name, state):
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/{name}.service").get("due") == state, 30, f"{name} is due")
 
     def begin_backup(self, stopped="app", started="backup"):
         self.desk.exec("systemctl", "start", "--no-block", started).ok()
@@ -62,12 +66,12 @@ class BackupTest(DependentsTest):
 class OfANeededUnit(BackupTest):
     """The app is in another set than the proxy, and is not changed."""
 
-    def assert_stays_down(self):
+    def assert_stays_down(self, warning=STAYS_DOWN):
         self.await_down("app")
         runs = self.runs_of("app")
         for command in (["deploy", "--set=site", "V=2"], ["rollback", "proxy"], ["restart", "proxy"]):
-            self.assertIn(STAYS_DOWN, self.fleetctl(*command), command)
-        self.assertIn(STAYS_DOWN, self.apply_proxy(3))
+            self.assertIn(warning, self.fleetctl(*command), command)
+        self.assertIn(warning, self.apply_proxy(3))
         self.apply_proxy(4, code=1, service=["ExecStartPre=/bin/false"])
         self.assert_alive([("proxy", 3)])
         self.assertEqual(runs, self.runs_of("app"))
@@ -102,7 +106,7 @@ class OfANeededUnit(BackupTest):
         self.put_folder({"app.service": server(0, unit=beside("proxy", "setup"), fleet=QUICK)})
         self.fleetctl("start", f"{FOLDER}/app.service", code=1)
         runs = self.runs_of("setup")
-        self.assert_stays_down()
+        self.assert_stays_down(warning="")
         self.assertEqual(runs, self.runs_of("setup"))
 
     def test_an_app_that_went_down_with_the_proxy_returns_after_the_backup(self):
@@ -112,8 +116,10 @@ class OfANeededUnit(BackupTest):
         self.load("backup", backup("app.service"))
         self.kill(self.assert_alive([("app", 0), ("front", 0), ("proxy", 1)])[2])
         self.begin_backup()
-        self.assertIn(f"app.service is down, and {WAITS}", self.deploy_site("V=2"))
+        deployment = self.begin("deploy", "--set=site", "V=2")
+        self.await_due("app", "run")
         self.finish_backup()
+        self.assertEqual(0, deployment.wait(), deployment.said())
         self.assert_alive([("app", 0), ("front", 0), ("proxy", 2)], timeout_s=10)
 
 
@@ -389,23 +395,21 @@ class OfAJobByOtherWays(BackupTest):
         self.assert_alive([("app", 2), ("web", 2)])
         self.assertEqual([("web", 2), ("app", 2)], [start for start in self.starts() if start[1] == 2])
 
-    def test_the_return_of_the_app_pulls_in_a_job_that_stops_a_third_service(self):
+    def test_the_app_is_named_if_its_return_would_stop_a_third_service(self):
         self.apply_others(app=server(0, unit=beside("setup"), fleet=QUICK), worker=server(0, unit=NO_LIMIT, fleet=QUICK),
                           setup=job(1, unit=["Conflicts=worker.service", "After=worker.service"]))
-        self.apply_migration("Conflicts=app.service", "After=app.service")
-        self.assert_alive([("app", 0), ("worker", 0)])
+        self.assertIn(IS_DOWN, self.apply({"migrate.service": job(1, unit=["Conflicts=app.service", "After=app.service"])}, code=1))
+        self.assert_alive([("worker", 0)])
 
-    def test_a_service_with_a_conflict_of_its_own_replaces_the_app_until_it_is_taken_back(self):
+    def test_a_service_with_a_conflict_of_its_own_is_reverted(self):
         conflict = [*beside("migrate"), "Conflicts=app.service", "After=app.service"]
         self.apply_others(app=server(0, fleet=QUICK))
         self.apply({"migrate.service": job(1), "web.service": server(1, fleet=QUICK)})
         self.apply({"migrate.service": job(1), "web.service": server(2, EXITS_1_SOON, unit=conflict)}, code=1)
         self.assert_alive([("app", 0), ("web", 1)])
 
-        self.assertIn(f"app.service {WAS_STOPPED}", self.apply({"migrate.service": job(1), "web.service": server(3, unit=conflict, fleet=QUICK)}))
-        self.assert_alive([("web", 3)])
-        self.desk.exec("systemctl", "restart", "fleet").ok()
-        self.fleetctl("rollback", "web")
+        said = self.apply({"migrate.service": job(1), "web.service": server(3, unit=conflict, fleet=QUICK)}, code=1)
+        self.assertIn("web.service cannot run beside app.service", said)
         self.assert_alive([("app", 0), ("web", 1)])
 
     def test_the_app_returns_when_the_last_service_with_the_conflict_has_failed_or_gone(self):
@@ -414,12 +418,8 @@ class OfAJobByOtherWays(BackupTest):
         self.apply({"one.service": server(1, EXITS_1_SOON, unit=conflict, fleet=["HealthyFor=2s"])}, code=1)
         self.assert_alive([("app", 0)], timeout_s=10)
 
-        self.apply({"one.service": server(2, unit=conflict, fleet=QUICK), "two.service": server(2, unit=conflict)})
-        runs = self.runs_of("app")
-        self.fleetctl("destroy", "one")
-        self.fleetctl("restart", "two")
-        self.assertEqual(runs, self.runs_of("app"))
-        self.fleetctl("destroy", "two")
+        self.apply({"one.service": server(2, unit=conflict, fleet=QUICK), "two.service": server(2, unit=conflict)}, code=1)
+        self.fleetctl("destroy", "one", "two")
         self.assert_alive([("app", 0)], timeout_s=10)
 
     def test_a_database_that_a_script_stops_meanwhile_is_not_pulled_in(self):
@@ -433,7 +433,7 @@ class OfAJobByOtherWays(BackupTest):
         self.desk.exec("systemctl", "restart", "fleet").ok()
         self.mark("go")
         self.assertEqual(0, update.wait(), update.said())
-        self.assertIn(f"app.service {WAS_STOPPED}", update.said())
+        self.assertIn(RETURNS_LATER, update.said())
         self.assert_alive([])
         self.desk.exec("systemctl", "start", "db").ok()
         self.assert_alive([("app", 0), ("db", 0), ("helper", 0)], timeout_s=10)
@@ -459,17 +459,18 @@ class OfAJobByOtherWays(BackupTest):
         self.apply_migration("Conflicts=app.service", "After=app.service", command=f"test $$VERSION = 1 || touch {SCRATCH}/migrated")
         self.deploy_site("V=2", code=1)
 
-    def test_a_oneshot_without_a_stop_command_is_only_named(self):
+    def test_a_oneshot_without_a_stop_command_is_not_repeated(self):
         self.apply_others(app=server(0, fleet=QUICK), rules=job(1, unit=beside("app"), service=["Type=oneshot", "RemainAfterExit=yes"]))
         self.apply_migration()
         self.site["migrate.service"] = job(2, unit=["Conflicts=app.service", "After=app.service"])
-        self.assertEqual(1, self.apply(self.site).count(f"rules.service {WAS_STOPPED}"))
+        self.apply(self.site)
+        self.assert_alive([("app", 0)])
         self.assertEqual([1], self.runs_of("rules"))
 
     def test_a_stop_by_the_jobs_script_stands(self):
         self.apply_others(app=server(0))
         self.apply_migration(command="test $$VERSION = 1 || systemctl stop app")
-        self.assertEqual(1, self.deploy_site("V=2").count(f"app.service {WAS_STOPPED}"))
+        self.deploy_site("V=2")
         self.assertNotIn("app.service", self.deploy_site("V=1"))
         self.assert_alive([])
 
@@ -552,7 +553,8 @@ class OfAJobByOtherWays(BackupTest):
         self.desk.exec("systemctl", verb, "--no-block", "db").ok()
         wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/db.service").get("stopCause") == "pending")
         self.mark("go")
-        wait_for(lambda: "stop or restart db.service, which app.service needs" in update.said() or update.process.poll() is not None, 30)
+        self.await_down("migrate")
+        self.await_due("app", "request")
         self.assertIsNone(update.process.poll(), update.said())
         if meanwhile:
             self.fleetctl(*meanwhile)
@@ -569,7 +571,7 @@ class OfAJobByOtherWays(BackupTest):
         self.assert_alive([("db", 0)])
 
     def test_a_slow_stop_of_the_database_is_not_cancelled(self):
-        self.assertIn(f"app.service {WAS_STOPPED}", self.check_slow_stop_of_the_database("stop"))
+        self.assertIn(RETURNS_LATER, self.check_slow_stop_of_the_database("stop"))
         self.assert_alive([])
 
     def test_a_paused_apply_leaves_nothing_down(self):
@@ -583,7 +585,7 @@ class OfAUnitOfTheSameFolder(BackupTest):
 
     app = server(0, unit=NO_LIMIT, fleet=["HealthyFor=0"])
     conflict = [*NO_LIMIT, "Conflicts=app.service", "After=app.service"]
-    cause = "web.service failed on m1: it cannot run beside another started service"
+    cause = "web.service cannot run beside app.service"
 
     def test_a_service_that_excludes_it_is_reverted(self):
         self.apply({"app.service": self.app, "web.service": server(1, unit=NO_LIMIT, fleet=["HealthyFor=0"])})
@@ -602,11 +604,11 @@ class OfAUnitOfTheSameFolder(BackupTest):
         self.apply({"web.service": web}, "--prune=all")
         self.assert_alive([("web", 1)])
 
-    def test_it_returns_after_a_oneshot_that_remains(self):
+    def test_a_oneshot_that_remains_gives_way(self):
         migrate = job(1, unit=self.conflict, service=["Type=oneshot", "RemainAfterExit=yes"])
         self.apply({"app.service": self.app})
         for _ in range(2):
-            self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": migrate}))
+            self.assertIn("migrate.service cannot run beside", self.apply({"app.service": self.app, "migrate.service": migrate}, code=1))
             self.assert_alive([("app", 0)])
 
     def test_such_a_oneshot_is_reverted_if_a_service_needs_it(self):
@@ -618,9 +620,11 @@ class OfAUnitOfTheSameFolder(BackupTest):
         self.apply(files(2, *self.conflict), code=1)
         self.assert_alive([("app", 0), ("web", 0)])
 
-    def test_it_returns_after_a_stop_by_the_script_of_a_job(self):
+    def test_a_stop_by_the_script_of_a_job_fails_the_apply_and_the_next_starts_it(self):
+        files = {"app.service": self.app, "migrate.service": job(1, "systemctl stop app")}
         self.apply({"app.service": self.app})
-        self.assertNotIn(WAS_STOPPED, self.apply({"app.service": self.app, "migrate.service": job(1, "systemctl stop app")}))
+        self.assertIn("app.service has been stopped meanwhile", self.apply(files, code=1))
+        self.apply(files)
         self.assert_alive([("app", 0)])
 
 
@@ -638,7 +642,7 @@ class OfAUnitOfTheSameSet(BackupTest):
         self.await_down("web")
         said = self.deploy_site("V=2", code=1)
         self.assertIn(OfAUnitOfTheSameFolder.cause, said)
-        self.assertIn(f"app.service {WAS_STOPPED}", said)
+        self.assertIn(IS_DOWN, said)
         self.assert_alive([("web", 1)])
 
 
@@ -662,7 +666,7 @@ class OfADependentThatHasPassed(BackupTest):
     def assert_left_down(self, update):
         self.mark("go")
         self.assertEqual(0, update.wait(), update.said())
-        self.assertEqual(1, update.said().count(f"app.service {WAS_STOPPED}"), update.said())
+        self.assertNotIn("due", self.cluster.record(f"state/{self.desk.id}/app.service"))
         self.assert_alive([("proxy", 2), ("slow", 2)])
         self.assertEqual([0], self.runs_of("db"))
 
@@ -671,7 +675,7 @@ class OfADependentThatHasPassed(BackupTest):
         self.desk.exec("systemctl", "restart", "fleet").ok()
         self.assert_left_down(deployment)
 
-    def test_so_do_an_apply_that_takes_over_and_the_retry(self):
+    def test_so_does_an_apply_that_takes_over(self):
         deployment = self.begin_deployment()
         self.put_folder(self.site)
         later = self.begin("apply", "--var=V=2", FOLDER)

@@ -146,10 +146,11 @@ START_TEST(test_a_stopped_need_is_not_pulled_in) {
         set_up_pair(&sim, NEEDS_DB);
         set_row(&sim, db, broken, JOB_STATE_LAUNCHED, 2);
         set_row(&sim, db, broken, JOB_STATE_LOADED, 3);
+        set_row(&sim, db, "", JOB_STATE_LOADED, 4);
         restart_fleetd(&sim);
         expect_state(&sim, web, "\"due\":\"stopped\"");
         ck_assert_uint_eq(n_starts(&sim, web), 1);
-        update_db(&sim, 4);
+        update_db(&sim, 5);
         expect_back(&sim);
         sim_done(&sim);
 }
