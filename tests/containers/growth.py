@@ -20,7 +20,8 @@ INDEX = "/site/cgi-bin/index.cgi"
 def list_stand_ins(versions=(1, 2)):
     """Return (name, files, script) of each image, as for Registry.push(). They speak HTTP to each other."""
     rows = "/var/lib/postgresql/data/rows"
-    db = {INDEX: CGI + f'[ -z "$QUERY_STRING" ] || echo "$QUERY_STRING" >>{rows}\ncat {rows}\n', "/usr/bin/pg_isready": "#!/bin/sh\nwget -qO- http://127.0.0.1:5432/\n"}
+    db = {INDEX: CGI + f'[ -z "$QUERY_STRING" ] || echo "$QUERY_STRING" >>{rows}\ncat {rows}\n',
+          "/usr/bin/pg_isready": "#!/bin/sh\nwget -qO- http://127.0.0.1:5432/\n"}
     queue = {INDEX: CGI + 'if [ "$QUERY_STRING" = take ]; then mv /tmp/new /tmp/old && cat /tmp/old; else echo "$QUERY_STRING" >>/tmp/new; fi 2>&-\n'}
     worker = "#!/bin/sh\n" + SERVE.format("while sleep 1; do for row in $(wget -qO- http://redis:6379/?take); do "
                                           "wget -qO- http://db:5432/?$row; done; done")
