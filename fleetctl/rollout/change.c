@@ -196,6 +196,7 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                     (change->is_global || unit_name_is_instance(change->name)))
                         xstrlist_add_once(&change->left_down, states[i].machine_id);
                 change->is_stopped |= states[i].is_stopped;
+                change->is_kept_down |= states[i].is_stopped && !states[i].due.state;
                 change->is_skipped |= unit_state_is_skipped(&states[i]);
         }
         if (best)

@@ -87,9 +87,10 @@ typedef struct Change {
         bool is_stranded; /* it is no job, and waits for its machine: snapshot_is_stranded() */
         bool has_needs;   /* systemd restarts it with another unit of fleet */
         Trouble trouble;
-        bool is_stopped;     /* systemd has stopped a launched copy on some machine */
-        bool is_skipped;     /* a copy is a oneshot whose former content has failed */
-        bool is_marked;      /* the last update to its present content has failed */
+        bool is_stopped;   /* systemd has stopped a launched copy on some machine */
+        bool is_kept_down; /* likewise, and that copy is not due: somebody has asked for the stop */
+        bool is_skipped;   /* a copy is a oneshot whose former content has failed */
+        bool is_marked;    /* the last update to its present content has failed */
         bool is_unconfirmed; /* the last update ended without recording its result */
         bool differs;        /* a copy runs neither the restored store's content nor `file` */
         bool is_stale;       /* systemd does not answer on the machine of a copy */

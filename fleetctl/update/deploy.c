@@ -361,7 +361,6 @@ static int retry(Goal *goal) {
                 way_back(goal);
         if (goal->stage >= GOAL_FAILED)
                 (void)end_way_back(goal, &diag);
-
         return EXIT_FAILED;
 }
 

@@ -81,6 +81,12 @@ static bool is_due(const Update *update, const Change *change) {
                 is_left_down(update, change));
 }
 
+/* A retry is nobody's request, so it undoes no stop. */
+static bool stays_stopped(const Update *update, const Change *change) {
+        return update_is_retried(&update->record) && change->is_kept_down &&
+               !change_has_failed(change) && !change_has_left_down(change);
+}
+
 /* Leaves out the services that are back already, and starts those that were left down. */
 static void narrow(const Update *update, Changes *changes) {
         _cleanup_(strlist_done) StrList services = { 0 };
@@ -92,7 +98,8 @@ static void narrow(const Update *update, Changes *changes) {
                 const bool is_down = way_back_concerns(update, change) &&
                                      is_left_down(update, change);
 
-                if (!strlist_has(&services, service_name(change->name).text))
+                if (!strlist_has(&services, service_name(change->name).text) ||
+                    stays_stopped(update, change))
                         change->kind = CHANGE_NONE;
                 else if (!change_needs_request(change) && is_down)
                         change->kind = CHANGE_STATE;

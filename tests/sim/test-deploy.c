@@ -345,6 +345,22 @@ START_TEST(test_a_secret_returns_to_the_value_that_passed) {
 }
 END_TEST
 
+START_TEST(test_a_retry_undoes_no_stop_by_hand) {
+        set_up();
+        *shop_program(&shop, SHOP_WEB, 1) = *shop_program(&shop, SHOP_WEB, 2) = crashes;
+        EXPECT(1, "deploy --set=shop TAG=2");
+        EXPECT_SAID("the leader keeps trying");
+        shop_repair(&shop);
+        EXPECT(0, "apply %s", site->folder);
+        for (size_t i = 1; i < SITE_MACHINES; i++)
+                if (fake_machine_unit_is_active(site->sim.machines[i].fake, "web@1.service"))
+                        fake_machine_unit_stop(site->sim.machines[i].fake, "web@1.service");
+        rig_run_ms(&site->sim.rig, 2ULL * UPDATE_RETRY_MAX_S * 1000);
+        ck_assert_uint_eq(sim_running(&site->sim, "web@1.service"), 0);
+        site_done(site);
+}
+END_TEST
+
 static void await_output(const char *text) {
         while (!earlier.output.data || !strstr(earlier.output.data, text))
                 ck_assert_msg(!ctl_wait(&earlier, 1), "%.3000s", earlier.output.data);
@@ -808,6 +824,7 @@ int main(int argc, char **argv) {
                 test_a_failed_apply_returns_its_job,
                 test_a_later_apply_inherits_untried_copies,
                 test_a_secret_returns_to_the_value_that_passed,
+                test_a_retry_undoes_no_stop_by_hand,
                 test_a_service_keeps_a_secret_whose_former_value_fails,
                 test_a_failed_apply_takes_back_the_copies_with_an_untried_secret,
                 test_scale_starts_no_new_service_without_its_migration,
