@@ -95,7 +95,7 @@ START_TEST(test_a_slow_unit_is_awaited) {
         begin(1, "", NEEDS_DB);
         set_web(0, (FakeProgram){ FAKE_RUNS, 30 * 1000 });
         write_db("");
-        expect_apply(0, "1 of 1 units");
+        expect_apply(0, "Waiting for web.service to return");
         expect_web(1);
         site_done(&site);
 }

@@ -28,9 +28,7 @@ enum {
         REPORTED_MAX = 5,
         LAST_CHANCE_MS = 500, /* shortest wait, for a copy whose deadline has already passed */
 };
-constexpr uint64_t POLL_US = US_PER_S; /* shortest pause between two polls of the states */
-constexpr uint64_t FIRST_REPORT_US = 10 * US_PER_S; /* delay before printing "Waiting for ..." */
-constexpr uint64_t REPORT_US = 60 * US_PER_S;       /* interval at which that message is repeated */
+constexpr uint64_t POLL_US = US_PER_S;  /* shortest pause between two polls of the states */
 constexpr uint64_t SHARE_US = US_PER_S; /* time slice of a wait if other waits are pending */
 /* Time for fleetd to notice that a machine has not confirmed a healthy period. */
 constexpr uint64_t SILENCE_US = 6 * US_PER_S;
@@ -148,7 +146,7 @@ static bool report(const Run *run, const Page *states) {
                 FOREACH_IN_ARRAY (const Copy, copy, copies->items, copies->n_items)
                         if ((copy->stage == STAGE_AWAITED || copy->stage == STAGE_POLLED) &&
                             copy->wait.end == WAIT_END_NONE && copy->since_us > 0 &&
-                            env_system_us() - copy->since_us >= FIRST_REPORT_US &&
+                            env_system_us() - copy->since_us >= RUN_FIRST_REPORT_US &&
                             n++ < REPORTED_MAX && states)
                                 report_copy(step, copy, states, &names);
         }
@@ -201,7 +199,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         if (progress)
                 progress_clear(progress);
         if (reports && report(run, &states))
-                run->next_report_us = env_system_us() + REPORT_US;
+                run->next_report_us = env_system_us() + RUN_REPORT_US;
         rollout_observe_periods(&run->rollout, &states, end_us);
         return rollout_observe(&run->rollout, &states, on_failure, run) || r > 0;
 }

@@ -20,6 +20,8 @@ static int read_beside(const Run *run, Page *ret_states, Diag *diag) {
         Selection selection = { &prefixes };
         int r;
 
+        if (changes->n_items == 0)
+                return 0;
         if (run->snapshot->is_whole)
                 return run_read_machines(run, NULL, ret_states, diag);
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {

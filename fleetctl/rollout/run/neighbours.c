@@ -3,10 +3,13 @@
 /* The reads for a rollout's dependents (../turn/dependents.h). The store cannot be searched for the
  * units that need a given one, so the states of whole machines are read. */
 
+#include <stdio.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run/private.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
 
 int run_read_machines(const Run *run, const StrList *machines, Page *ret_states, Diag *diag) {
         const Deadline deadline = deadline_begin(RUN_READ_RETRY_MS);
@@ -37,11 +40,25 @@ static int read_services(const Run *run, Snapshot *ret_services, Diag *diag) {
         return snapshot_read(client, &prefixes, ret_services, diag);
 }
 
+/* Names the first copy that has been awaited for long. */
+static void report(Run *run) {
+        const uint64_t now_us = env_system_us();
+
+        FOREACH_DEPENDENT (copy, &run->rollout.dependents.copies) {
+                if (!copy->is_reached || copy->state != DEPENDENT_RETURNING || copy->away_us == 0 ||
+                    now_us - copy->away_us < RUN_FIRST_REPORT_US || now_us < run->next_report_us)
+                        continue;
+                (void)fprintf(stderr, "Waiting for %s to return\n", copy->name);
+                run->next_report_us = now_us + RUN_REPORT_US;
+        }
+}
+
 int run_read_dependents(Run *run, Diag *diag) {
         _cleanup_(snapshot_done) Snapshot services = { 0 };
 
         if (run->rollout.dependents.copies.n_items == 0)
                 return 0;
+        report(run);
         return read_services(run, &services, diag)
                        ?: rollout_observe_dependents(&run->rollout, &services);
 }

@@ -8,12 +8,17 @@
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/lost.h"
+#include "lib/base/env.h"
 
 enum {
         RUN_FAILURES_MAX = 3, /* most services whose last journal lines are shown */
         RUN_READ_RETRY_MS = 10 *
                             1000, /* how long a read is retried while the cluster does not answer */
 };
+
+/* When "Waiting for ..." is printed first, and how often it is repeated. */
+constexpr uint64_t RUN_FIRST_REPORT_US = 10 * US_PER_S;
+constexpr uint64_t RUN_REPORT_US = 60 * US_PER_S;
 
 /* The first copy of a service that has failed. The strings are owned. */
 typedef struct Failure {
