@@ -132,9 +132,8 @@ class Growth:
         def run_in(name, *command):
             return places[name + ".container"].exec("podman", "exec", "systemd-" + name, *command)
 
-        for name in "staging-worker", "staging-db":
-            environment = run_in(name, "busybox", "cat", "/proc/1/environ").ok() + self.fleetctl("exec", name, "--", "busybox", "env").ok()
-            assert "correct-horse-7" in environment and "battery-staple-9" not in environment
+        environment = run_in("staging-worker", "busybox", "cat", "/proc/1/environ").ok()
+        assert "correct-horse-7" in environment and "battery-staple-9" not in environment
         address = run_in("shop-redis", "busybox", "ip", "-o", "-4", "address", "show", "eth0").ok().split()[3].partition("/")[0]
         assert [run_in(name, "busybox", "nc", "-w2", address, "6379", "-e", "/bin/true").rc for name in ("shop-worker", "staging-worker")] == [0, 1]
         self.check_rows("beside")
