@@ -34,11 +34,11 @@ def list_stand_ins(versions=(1, 2)):
 
 
 class Growth:
-    """Call the steps in their order. `domains` are further flags for production's imports."""
+    """Call the steps in their order. `domains` are further flags for production's imports. `pause_s` is between two requests of the load."""
 
-    def __init__(self, machines, domains=(), patience_s=60):
+    def __init__(self, machines, domains=(), patience_s=60, pause_s=0.1):
         self.machines, self.admin, self.domains, self.patience_s = machines, machines[0], domains, patience_s
-        self.rows, self.door = set(), None
+        self.rows, self.door, self.pause_s = set(), None, pause_s
 
     def fleetctl(self, *words):
         return self.admin.fleetctl(*words, timeout_s=10 * self.patience_s)
@@ -66,7 +66,7 @@ class Growth:
         """Send requests through nginx. At the end, the list gets the time and the words of each."""
         answers = []
         self.admin.exec("systemd-run", "--collect", "--unit=visit", "-p", "KillSignal=SIGINT", "python3", "/root/units/visit.py", f"http://{self.door}/",
-                        "/run/visits").ok()
+                        "/run/visits", self.pause_s).ok()
         try:
             yield answers
         finally:

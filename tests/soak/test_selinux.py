@@ -3,7 +3,7 @@
 
 import re
 
-from virtual import VirtualTest
+from virtual import VirtualTest, selinux_denials
 
 SLOW = "HealthCheckInterval=10s\nHealthCheckTimeout=10s\nHealthyFor=0\nUpdateTimeout=3min\n"
 FOLDER = {
@@ -62,8 +62,6 @@ UpdateTimeout=3min
 }
 IMAGE = """mkdir -p /tmp/box/bin /tmp/box/tmp; cd /tmp/box; cp /usr/bin/busybox bin; chroot . /bin/busybox --install -s /bin
     tar -c . | podman import -q - localhost/box"""
-# Debian's policy has denials of its own, at every boot and in podman.
-UNRELATED = re.compile(r"scontext=\S+:(systemd_(networkd|tmpfiles|hostnamed)|syslogd|policykit)_t:|:podman_t:.*:urandom_device_t:|comm=.podman-system-g")
 
 
 class Enforcing(VirtualTest):
@@ -81,7 +79,7 @@ class Enforcing(VirtualTest):
         vm.serve_dhcp()
         vm.power_on("security=selinux")
         self.install()
-        vm.sh("restorecon -R /usr/lib/fleet /usr/lib/systemd/system /usr/sbin/fleetd /usr/bin/fleetctl; systemctl daemon-reload")
+        vm.relabel()
         vm.sh("sysctl kernel.printk_ratelimit=0; modprobe overlay")  # the policy does not let podman load it
         cursor = vm.sh("journalctl -n 0 --show-cursor").split()[-1]
         self.podman(IMAGE)
@@ -101,5 +99,4 @@ class Enforcing(VirtualTest):
         vm.sh("systemctl restart web; systemctl stop fleet")
 
         self.assertEqual(vm.sh("getenforce"), "Enforcing\n")
-        lines = vm.exec("journalctl", "-o", "cat", f"--after-cursor={cursor}").ok().splitlines()
-        self.assertEqual([line for line in lines if re.search("avc: +denied|SELINUX_ERR", line) and not UNRELATED.search(line)], [])
+        self.assertEqual(selinux_denials(vm, f"--after-cursor={cursor}"), [])

@@ -28,6 +28,9 @@ PACKAGES = "qemu-system-x86 qemu-system-arm qemu-utils dnsmasq-base"
 QEMU = {"amd64": ["qemu-system-x86_64", "-machine", "q35", "-cpu", "Nehalem"], "arm64": ["qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a72"]}
 CONSOLE = {"amd64": "ttyS0", "arm64": "ttyAMA0"}
 BOOT_S = 300
+# Debian's policy has denials of its own, at every boot and in podman.
+UNRELATED = re.compile(r"scontext=\S+:(systemd_(networkd|tmpfiles|hostnamed)|syslogd|policykit)_t:"
+                       r"|:(podman|iptables)_t:.*:urandom_device_t:|comm=.podman-system-g")
 
 
 def install_packages(names: str) -> None:
@@ -65,10 +68,11 @@ class VirtualMachine(Machine):
             return subprocess.Popen([LAB, "host", *map(str, command)], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                     env={**os.environ, "LAB_NAME": self.lab.name})
 
-    def serve_dhcp(self) -> None:
-        """Give it its address, from now on. A lab can have one such server."""
+    def serve_dhcp(self, *others: "VirtualMachine") -> None:
+        """Give it and the others their addresses, from now on. A lab can have one such server."""
+        hosts = (f"--dhcp-host=02:00:00:00:02:{vm.number:02x},{vm.address}" for vm in (self, *others))
         self.dhcp = self._in_lab("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface=br0", "--leasefile-ro", "--dhcp-authoritative",
-                                 "--dhcp-range=10.77.0.0,static,255.255.0.0", f"--dhcp-host=02:00:00:00:02:{self.number:02x},{self.address}")
+                                 "--dhcp-range=10.77.0.0,static,255.255.0.0", *hosts)
 
     def end_dhcp(self) -> None:
         assert self.dhcp
@@ -124,6 +128,10 @@ class VirtualMachine(Machine):
         script = f"tar -C {shlex.quote(str(folder))} --exclude=./usr/share -c . | {there}"
         self.lab.call("host", "bash", "-o", "pipefail", "-c", script, timeout_s=300).ok()
 
+    def relabel(self) -> None:
+        """Give an unpacked fleet the labels of SELinux."""
+        self.sh("restorecon -R /usr/lib/fleet /usr/lib/systemd/system /usr/sbin/fleetd /usr/bin/fleetctl; systemctl daemon-reload")
+
     @property
     def id(self) -> str:
         return self.sh("cat /etc/machine-id").strip()
@@ -145,31 +153,42 @@ class VirtualMachine(Machine):
         shutil.rmtree(self.folder)
 
 
+def selinux_denials(vm: VirtualMachine, *journal_options: str) -> list[str]:
+    lines = vm.exec("journalctl", "-o", "cat", *journal_options).ok().splitlines()
+    return [line for line in lines if re.search("avc: +denied|SELINUX_ERR", line) and not UNRELATED.search(line)]
+
+
 @unittest.skipUnless(platform.machine() == "x86_64", "the image for amd64 is made by running its programs")
 class VirtualTest(unittest.TestCase):
     """Each test has a joined cluster of machines in namespaces, and a virtual machine that is still off."""
 
     ttl_s = 60
 
-    def set_up(self, n_machines: int = 1, architecture: str = "amd64") -> VirtualMachine:
+    def set_up(self, n_machines: int = 1, architecture: str = "amd64", kind: type[VirtualMachine] = VirtualMachine) -> VirtualMachine:
         self.cluster = JoinedCluster(ClusterTest.install_root, n_machines, ttl_s=self.ttl_s)
         self.addCleanup(self.cluster.down)
-        self.vm = VirtualMachine(self.cluster.lab, 1, architecture)
-        self.addCleanup(self.vm.remove)
-        self.addCleanup(self.keep_logs)
+        self.vm = self.add_vm(1, architecture, kind)
         return self.vm
 
-    def keep_logs(self) -> None:
-        keep_journals_if_failed(self, self.cluster)
+    def add_vm(self, number: int, architecture: str = "amd64", kind: type[VirtualMachine] = VirtualMachine) -> VirtualMachine:
+        vm = kind(self.cluster.lab, number, architecture)
+        self.addCleanup(vm.remove)
+        self.addCleanup(self.keep_logs, vm)
+        return vm
+
+    def keep_logs(self, vm: VirtualMachine) -> None:
+        if not hasattr(self, "kept"):
+            keep_journals_if_failed(self, self.cluster)
         if kept := getattr(self, "kept", None):
-            shutil.copy(self.vm.folder / "console", kept)
-            if self.vm.is_on():
-                Path(kept, "vm1.journal").write_text(self.vm.exec("journalctl", "--no-pager", "-o", "short-precise").out)
+            shutil.copy(vm.folder / "console", Path(kept, f"{vm.name}.console"))
+            if vm.is_on():
+                Path(kept, f"{vm.name}.journal").write_text(vm.exec("journalctl", "--no-pager", "-o", "short-precise").out)
 
-    def install(self) -> None:
-        self.vm.unpack(ClusterTest.install_root)
-        write_config(self.vm, f"agent_ttl={self.ttl_s}s")
-        self.vm.sh("sync; systemctl daemon-reload")
+    def install(self, vm: VirtualMachine | None = None) -> None:
+        vm = vm or self.vm
+        vm.unpack(ClusterTest.install_root)
+        write_config(vm, f"agent_ttl={self.ttl_s}s")
+        vm.sh("sync; systemctl daemon-reload")
 
-    def join(self) -> None:
-        self.vm.exec("fleetd", "join", self.cluster.address, self.cluster.token).ok()
+    def join(self, vm: VirtualMachine | None = None) -> None:
+        (vm or self.vm).exec("fleetd", "join", self.cluster.address, self.cluster.token).ok()

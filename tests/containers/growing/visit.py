@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""visit.py URL FILE: asks ten times a second, each time on a new connection and without a retry. Appends to FILE when each request began, and the
+"""visit.py URL FILE SECONDS: asks at this interval, each time on a new connection and without a retry. Appends to FILE when each request began, and the
 page or "FAILED"."""
 
 import sys
@@ -22,7 +22,7 @@ with open(sys.argv[2], "w", buffering=1) as file:
     try:
         while True:
             threading.Thread(target=ask, args=(file,)).start()
-            time.sleep(0.1)
+            time.sleep(float(sys.argv[3]))
     except KeyboardInterrupt:
         for thread in threading.enumerate()[1:]:
             thread.join()
