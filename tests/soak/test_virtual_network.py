@@ -24,7 +24,7 @@ with mock.patch.dict(os.environ):
 
 PATIENCE_S = 200
 MARKER = "a-plain-service's-page"
-PREPARE = f"""echo overlay >/etc/modules-load.d/lab.conf; modprobe overlay
+PREPARE = f"""printf '%s\\n' overlay bridge veth >/etc/modules-load.d/lab.conf; modprobe -a overlay bridge veth
     printf 'net.ipv4.conf.all.rp_filter=1\\nkernel.printk_ratelimit=0\\n' >/etc/sysctl.d/lab.conf; sysctl -qp /etc/sysctl.d/lab.conf
     printf '[[registry]]\\nlocation = "{REGISTRY}"\\ninsecure = true\\n' >/etc/containers/registries.conf.d/lab.conf
     echo {REGISTRY_ADDRESS} {REGISTRY} >>/etc/hosts
