@@ -153,6 +153,34 @@ class GraphDraw:
             steps, self._later = steps + self._later, []
         return steps
 
+    def _while_down(self, unit, need):
+        """Return steps that may disturb the return of a unit, before and after its own fault is mended."""
+        other = self.rng.choice(self._related(unit, *NEEDING))
+        opponents = [one for one in self.graph.units.values() if one.kind in ("backup", "rival") and unit.name in one.named("Conflicts")]
+        kind = self.pick(repeat=2, update=2, stop=2, crash=1, request=1, opponent=5 * len(opponents), accident=4 * (self.shared == "kill-fleetd"))
+        how, name = "by-hand " * self.chance(0.5), opponents[0].name if opponents else None
+        return {"repeat": ([f"apply {need.set}"], []),
+                "update": ([self.update(other, may_fail=False)], []),
+                "stop": ([f"{how}stop {other.name}"], ["wait 12", f"{how}start {other.name}"]),
+                "crash": ([f"crash {other.name}"], ["wait 12", self._revive(other)]),
+                "request": ([f"restart {unit.name}"], ["wait 12"]),
+                "opponent": ([f"by-hand start {name}"], ["wait 12", "finish backup" if name == "backup" else "by-hand stop rival"]),
+                "accident": ([f"wait 0 ! {self.shared} 0"], [])}[kind]
+
+    def _long_outage(self, unit):
+        """A service stays down after an update of a unit that it needs, or after a failure of its own before that."""
+        need = self.rng.choice(self._related(unit, *NEEDING))
+        own = [f"{self.rng.choice(['crash', 'restart'])} {unit.name}"] * self.chance(0.3)
+        before, after = self._while_down(unit, need)
+        return [f"break {unit.name}", *own, self.update(need, may_fail=False), *before, f"mend {unit.name}", *after]
+
+    def _migration(self):
+        """An update with a migration that stops a service, and may be cut short during its run."""
+        job = self.graph.units["migrate"]
+        mates = [unit.name for unit in self.lasting if unit.set == job.set and self.chance(0.6)]
+        accident = f" ! {self.rng.choice(['kill-client', 'ctrl-c'])} {self.rng.uniform(0.5, 1.2):.2f}" * self.chance(0.4)
+        return [" ".join(["apply", job.set, *mates, "migrate"]) + accident]
+
     def _oddity(self):
         """Something that a story does only while all is well, and undoes at once."""
         graph, services = self.graph, [unit for unit in self.lasting if unit.kind == "service"]
@@ -170,10 +198,13 @@ class GraphDraw:
         return [f"apply {one.set} {one.name}:conflicts={other.name}", f"apply {one.set}"]
 
     def _add_accidents(self, steps):
-        commands = [number for number, step in enumerate(steps) if step.split()[0] in COMMANDS and len(step.split()) > 1 + (step.split()[0] == "apply")]
+        commands = [number for number, words in enumerate(map(str.split, steps)) if words[0] in COMMANDS and len(words) > 1 + (words[0] == "apply")
+                    and "!" not in words]
         self.rng.shuffle(commands)
-        if commands and self.chance(0.4):
+        if commands and self.chance(0.3):
             steps[commands.pop()] += f" ! {self.rng.choice(['kill-client', 'ctrl-c'])} {self.rng.uniform(0, 2):.2f}"
+        if any(self.shared in step.split() for step in steps):
+            return
         if self.shared and self.shared != "lose-lock" and commands and self.chance(0.75):
             steps[commands.pop()] += f" ! {self.shared} {self.rng.uniform(0, 3):.2f}"
         elif self.shared:
@@ -185,10 +216,16 @@ class GraphDraw:
         applies = [f"apply {name}" for name in self.sets]
         begin = applies + [f"connect {unit.name}" for unit in self.lasting if unit.kind == "socket" and self.chance(0.6)]
         begin += self._oddity() if self.chance(0.3) else []
-        steps = []
+        steps, has_outage = [], False
         while len(steps) < 9:
             tied = [unit for unit in self.lasting if unit.named(*NEEDING) or self._users(unit)]
             unit = self.rng.choice(tied or self.lasting)
-            steps += self.trouble(unit) if self.chance(0.7) else [self.update(unit)]
+            users = [unit for unit in self.lasting if unit.kind != "socket" and self._related(unit, *NEEDING)]
+            has_migration = "migrate" in self.graph.units and "Conflicts" in self.graph.units["migrate"].options
+            kind = self.pick(trouble=5, update=2, outage=3 * bool(users and not has_outage), migration=2 * has_migration)
+            if kind == "outage":
+                steps, has_outage = steps + self._long_outage(self.rng.choice(users)), True
+            else:
+                steps += self.trouble(unit) if kind == "trouble" else self._migration() if kind == "migration" else [self.update(unit)]
         self._add_accidents(steps)
         return self.units, [*begin, *steps, *applies]

@@ -54,6 +54,7 @@ class Judge:
         self.lacking = set()  # copies that fail at each start, whatever their version
         self.uses = {}  # (name, part of a version) -> the name of a unit without which it fails
         self.causes = {}  # copy that fleet has taken down after it had passed -> the copies for which it may have done so
+        self.revived = set()  # copies that had crashed when a unit that they need got new content, and have not run since
         self.retried = {}  # set -> the copies that the leader may start and stop, to finish the way back of a deployment
         self.last = {}  # copy -> its last event
         self.outlast_s = {}  # copy -> how long its last run took, if that has ended in a crash
@@ -140,6 +141,7 @@ class Judge:
             self.duty[copy] = Duty.RUN
         passed = set(filter(self.has_passed, running))
         self.causes = {copy: causes for copy, causes in self.causes.items() if copy not in running and self.duty[copy] == Duty.RUN}
+        self.revived -= running
         self.step = Step(running, passed, (copy for copy, duty in self.duty.items() if duty == Duty.CRASHED))
 
     def _release(self, copies):
@@ -220,6 +222,7 @@ class Judge:
             step.may_stop -= graph.of_kind(*JOBS)
             for copy in self.duty:
                 if self.duty[copy] == Duty.CRASHED and self._needs(copy) & step.changed:
+                    self.revived.add(copy)
                     self.duty[copy] = Duty.FREE
 
     def _needs(self, copy):
@@ -245,6 +248,21 @@ class Judge:
                 continue  # it waits for a unit that somebody has stopped
             if copy in self.causes and self.causes[copy] <= step.goal | step.changed and not self._is_excused(copy, self.causes[copy]):
                 raise Broken("exit 0 is true", copy.unit, f"had passed, and is down on {copy.machine} because of the command's units")
+
+    def judge_failure(self):
+        """The command has just exited with 1, although nothing has disturbed it."""
+        step, graph, running = self.step, self.graph, self.running()
+        own = graph.pulled(step.asked) | step.goal | step.running
+        if self.retried or step.running - graph.of_kind(*LASTING) or step.copies_with(*FAILURES) & own or (own & self.launched) - running:
+            return
+        for copy in graph.of_kind(*LASTING) - running:
+            is_reached = copy in graph.along(step.goal | step.changed) | graph.stopped_by_start(step.goal)
+            # Without Type=notify, a failing unit is up for a moment, and may get another cause then.
+            has_other_cause = copy in self.causes and not self.causes[copy] & (step.goal | step.changed) and "notify" in graph.unit_of[copy].words
+            is_idle = graph.is_activated(copy) and not self.has_failed(copy)
+            if is_reached and not (self.duty[copy] in DOWN or copy in self.revived or has_other_cause or is_idle):
+                return
+        raise Broken("a command fails only for a cause of its own", None, f"{step.verb} has exited with 1")
 
     def _is_excused(self, copy, causes):
         """A copy that was down before may be on a broken machine, if another one runs: of its own service, or of that for which it is down."""

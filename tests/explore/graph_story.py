@@ -269,8 +269,6 @@ class Story:
     def _command(self, arguments, set_name=None, is_current=lambda copy, version: True):
         """Run and judge a command that the judge has been told about. Return its exit code."""
         judge, step = self.judge, self.judge.step
-        is_well = judge.launched - step.goal <= step.running and not step.running - self.graph.of_kind(*LASTING) and not judge.retried
-        is_well &= not self._is_odd
         code, said = self._run(*arguments)
 
         def is_named(copy):
@@ -286,8 +284,8 @@ class Story:
             for copy in step.goal & judge.launched & (step.running | judge.running() | step.copies_with("began")):
                 judge.duty[copy] = Duty.FREE if copy in step.copies_with(*FAILURES) else Duty.RUN
         elif code and not self.accident:
-            if is_well and not step.copies_with(*FAILURES) and set_name not in self.unsound:
-                raise Broken("a command fails only for a cause", None, f"{arguments[0]} has exited with {code}")
+            if not self._is_odd and set_name not in self.unsound:
+                judge.judge_failure()
             self._settle()
             for copy in sorted((step.passed & judge.launched) - judge.running()):
                 if not is_named(copy):
@@ -395,7 +393,7 @@ class Story:
         judge.launched -= set(copies)
         code, _ = self._run("stop", *sorted({copy.unit for copy in copies}))
         if code != 0:
-            raise Broken("a command fails only for a cause", None, f"stop has exited with {code}")
+            raise Broken("a command fails only for a cause of its own", None, f"stop has exited with {code}")
         for copy in judge.running() & set(copies):
             raise Broken("exit 0 is true", copy.unit, f"still runs on {copy.machine}")
         self._await_stops(judge.step.may_stop & self.graph.along(copies))

@@ -9,6 +9,8 @@ from pathlib import Path
 from source import Violation
 
 COLUMNS = ("name", "file", "text", "replacement", "test", "promise")
+UPDATES = "tests/explore/run-updates"
+SEEDS = "tests/mutations/update-seeds"
 
 
 @dataclass(frozen=True)
@@ -38,7 +40,7 @@ class Mutation:
 
     @property
     def test_source(self):
-        return self.test if self.test.endswith(".py") else f"{self.test}.c"
+        return self.test if self.test.endswith(".py") or self.test == UPDATES else f"{self.test}.c"
 
 
 def _rows(root):
@@ -54,6 +56,13 @@ def read_mutations(root):
     return [Mutation(table, line, *cells) for table, line, cells in _rows(root)]
 
 
+def read_seeds(root):
+    """Return name -> the seed with which UPDATES finds that mutation."""
+    path = Path(root) / SEEDS
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    return dict(line.split() for line in lines if line and not line.startswith("#"))
+
+
 def _faults(root, mutation, names):
     if mutation.name in names:
         yield "another mutation has this name"
@@ -61,6 +70,8 @@ def _faults(root, mutation, names):
         yield f"{mutation.path} belongs to tests/mutations/{mutation.room}.py"
     if not (root / mutation.test_source).is_file():
         yield f"there is no {mutation.test_source}"
+    if mutation.test == UPDATES and mutation.name not in read_seeds(root):
+        yield f"{SEEDS} has no seed for it"
     if not (root / mutation.path).is_file():
         yield f"there is no {mutation.path}"
         return
@@ -78,4 +89,4 @@ def check(root, _law=None):
         mutation = Mutation(table, line, *cells)
         violations += [Violation(table, line, f"{mutation.name}: {fault}") for fault in _faults(Path(root), mutation, names)]
         names.add(mutation.name)
-    return violations
+    return violations + [Violation(SEEDS, 1, f"no mutation is called {name}") for name in read_seeds(root) if name not in names]
