@@ -7,10 +7,11 @@ import enum
 import time
 from collections import Counter
 
-from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, NEEDING, Copy
+from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, NEEDING, UPDATE_TIMEOUT_S, Copy
 from oracle import Broken
 
 PASSED_S = HEALTHY_FOR_S + 2  # by then even a busy agent knows that a copy has passed
+CONFIRM_S = 5  # a command gives up on a machine whose confirmation is so late
 GAP_S = 0.5  # for the two races that the rules accept
 FAILURES = ("failed", "defective")
 
@@ -168,7 +169,11 @@ class Judge:
         self.read()
         restless = self.graph.pulled(set().union(*self.retried.values()))
         for copy in self.step.may_stop & (self.step.running - self.running()) & self.graph.of_kind(*LASTING):
-            self.duty[copy] = Duty.STOPPED if copy in self.step.passed - restless and not self.graph.is_activated(copy) else Duty.FREE
+            # fleet cannot tell it from a stop that the failure of a new version has caused.
+            is_suspect = any(event.what in FAILURES and self.last[copy].time - event.time < CONFIRM_S for event in self.log
+                             if Copy(event.unit, event.machine) in self.graph.needs(copy))
+            stands = copy in self.step.passed - restless and not self.graph.is_activated(copy) and not is_suspect
+            self.duty[copy] = Duty.STOPPED if stands else Duty.FREE
         for copy in copies:
             self.duty[copy] = Duty.FREE if copy in restless else Duty.STOPPED
 
@@ -255,6 +260,8 @@ class Judge:
         own = graph.pulled(step.asked) | step.goal | step.running
         if self.retried or step.running - graph.of_kind(*LASTING) or step.copies_with(*FAILURES) & own or (own & self.launched) - running:
             return
+        if any(CONFIRM_S < self.up_s(copy) < UPDATE_TIMEOUT_S for copy in step.copies_with("began")):
+            return  # the host may have stalled
         for copy in graph.of_kind(*LASTING) - running:
             is_reached = copy in graph.along(step.goal | step.changed) | graph.stopped_by_start(step.goal)
             # Without Type=notify, a failing unit is up for a moment, and may get another cause then.
@@ -333,6 +340,9 @@ class Judge:
         used = [self.uses[key] for part in parts if (key := (graph.unit_of[copy].name, part)) in self.uses]
         is_lacking = copy in self.lacking or not all(self.runs(Copy(graph.service(name), copy.machine)) for name in used)
         return is_lacking or bool(graph.stopped_by_start([copy]) & self.running())
+
+    def is_stopping(self, copy):
+        return self.runs(copy) and not all(map(self.runs, self.graph.named(copy, "BindsTo")))
 
     def overdue(self):
         return sorted(copy for copy in self.missing() if not self.is_hindered(copy))

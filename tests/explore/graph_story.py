@@ -26,7 +26,7 @@ import time
 
 import harness
 from graph import HEALTHY_FOR_S, HOME, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
-from graph_oracle import FAILURES, PASSED_S, Duty, Judge
+from graph_oracle import CONFIRM_S, FAILURES, PASSED_S, Duty, Judge
 from oracle import Broken
 from updates import Background
 from witness import Witness
@@ -154,11 +154,23 @@ class Story:
             self.played.append(line)
             step, _, accident = line.partition(" ! ")
             verb, *words = step.split()
+            if verb in ("stop", "start", "by-hand", "crash"):
+                self._await_agent()
             self._prepare(*(accident.split() if accident else [verb, 0]))
             self.note(line)
             getattr(self, "do_" + verb.replace("-", "_"))(*words)
             self._settle()
         self._compare_processes()
+
+    def _await_agent(self):
+        """A stop of a due unit does not stand, and a stalled agent is late to end a mark. This only paces the story."""
+        passed = {copy.unit for copy in self.judge.running() if self.judge.has_passed(copy) and copy.machine == HOME}
+
+        def has_caught_up():
+            return not any(state.get("due") for state in self.stage.cluster.states() if state["name"] in passed)
+
+        with contextlib.suppress(AssertionError):
+            harness.wait_for(has_caught_up, CONFIRM_S, pause_s=1)
 
     def _prepare(self, accident, after_s):
         self.accident, self.signal = None, (SIGNALS[accident], float(after_s)) if accident in SIGNALS else None
@@ -198,7 +210,7 @@ class Story:
             self.note(f"the lab has got over {self.accident.kind}")
 
         def is_settled():
-            young = [copy for copy in judge.running() if judge.up_s(copy) < PASSED_S]
+            young = [copy for copy in judge.running() if judge.up_s(copy) < PASSED_S or judge.is_stopping(copy)]
             return not judge.overdue() and not young and not judge.running() & self.graph.of_kind("migration") and time.time() > soonest
 
         soonest = time.time() + (PASSED_S if self.accident else HEALTHY_FOR_S)
@@ -384,7 +396,7 @@ class Story:
             return
         self.judge.allow_start(self.graph.copies(name))
         self._run("start", self.graph.service(name))
-        self._await_stops(self.judge.step.may_stop)
+        self._await_systemd()
         self.judge.hold()
 
     def do_stop(self, name):
@@ -396,7 +408,7 @@ class Story:
             raise Broken("a command fails only for a cause of its own", None, f"stop has exited with {code}")
         for copy in judge.running() & set(copies):
             raise Broken("exit 0 is true", copy.unit, f"still runs on {copy.machine}")
-        self._await_stops(judge.step.may_stop & self.graph.along(copies))
+        self._await_systemd()
         judge.hold(copies)
 
     # ---- what happens without fleet
@@ -404,9 +416,17 @@ class Story:
     def _at_home(self, name):
         return [copy for copy in self.graph.requested(name) if copy.machine == HOME][-1]
 
-    def _await_stops(self, copies):
-        """A stop does not reach a unit through one that is down already, so some may stay."""
-        self._wait(lambda: not self.judge.running() & copies, 2)
+    def _await_systemd(self):
+        """Wait until it has done what follows from the step. A backup's job lasts as long as its run."""
+        lasting = [copy.unit for copy in self.graph.of_kind("backup")]
+
+        def is_idle():
+            rows = map(str.split, self.stage.home.exec("systemctl", "list-jobs", "--no-legend", f"{self.graph.prefix}*").out.splitlines())
+            return all(row[1] in lasting and row[3] == "running" for row in rows)
+
+        with contextlib.suppress(AssertionError):
+            harness.wait_for(is_idle, CONFIRM_S, pause_s=0.5)
+        self.judge.read()
 
     def _signal(self, copy, number):
         for process in self.witness.copies():
@@ -424,9 +444,10 @@ class Story:
             if is_backup:
                 (self.witness.folder / "hold" / copy.unit).touch()
                 judge.step.may_repeat.add(copy)
-            self.stage.home.exec("systemctl", "start", *["--no-block"] * is_backup, copy.unit)
-            self._wait(lambda: judge.runs(copy) or (not is_backup and self._quiet_s() > HEALTHY_FOR_S), SLACK_S)
-        self._await_stops(judge.step.may_stop)
+            if self.stage.home.exec("systemctl", "start", *["--no-block"] * is_backup, copy.unit).rc == 0:
+                self._wait(lambda: judge.runs(copy) or copy in judge.step.copies_with("stopped", *FAILURES), CONFIRM_S + SLACK_S * is_backup)
+        self._await_systemd()
+        self._wait(lambda: self._quiet_s() > HEALTHY_FOR_S, CONFIRM_S)
         judge.hold()
         judge.conclude_starts()
 
@@ -435,7 +456,8 @@ class Story:
         if judge.runs(copy):
             self._signal(copy, signal.SIGUSR1)
             self._wait(lambda: not judge.runs(copy), SLACK_S)
-            self._wait(lambda: self._quiet_s() > PASSED_S)
+            self._await_systemd()
+            self._wait(lambda: self._quiet_s() > PASSED_S, SLACK_S)
             judge.conclude_starts()
 
     def do_connect(self, name):
@@ -454,6 +476,9 @@ class Story:
         if self.judge.runs(copy):
             self.judge.allow_crash(copy)
             self._signal(copy, signal.SIGKILL)
+            if "restarts" in self.graph.units[name].words:
+                self._wait(lambda: copy in self.judge.step.copies_with("began", *FAILURES), 3 * CONFIRM_S)
+            self._await_systemd()
 
     def _lack(self, name):
         return self.witness.folder / "lacks" / f"{HOME}.{self.graph.prefix}{name}", {copy for copy in self.graph.copies(name) if copy.machine == HOME}
