@@ -11,7 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "fleetctl/options/suggest.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"

@@ -4,7 +4,7 @@
 /* One invocation of fleetctl: the parsed command line, and the connection to the cluster. */
 
 #include "fleetctl/client/client.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "fleetctl/command.h"
 #include "fleetctl/options/options.h"
 #include "fleetctl/options/settings.h"

@@ -9,7 +9,7 @@
 #include "agent/order/due.h"
 #include "agent/order/order.h"
 #include "lib/model/entity/service.h"
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 #include "lib/unit/options/update.h"
 
 constexpr uint64_t SILENCE_MIN_US = 3 * UPDATE_SILENCE_S * US_PER_S;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The stored updates (lib/model/record/update.h).
+/* The stored updates (lib/model/record/updates/update.h).
  *
  *   GET updates          lists them
  *   POST updates         begins one, or joins the active one with the same request. The same

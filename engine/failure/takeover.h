@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The leader takes over the stored updates whose owner is gone (lib/model/record/update.h). It only
+/* The leader takes over the stored updates whose owner is gone (lib/model/record/updates/update.h). It only
  * makes itself the owner; fleetctl does the rest, as a child of the daemon.
  *
  * An owner is gone if it has handed the update over, or if the record has not changed for

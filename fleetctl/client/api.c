@@ -23,7 +23,7 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/versions.h"
 #include "lib/unit/options/attached.h"
 
 enum {

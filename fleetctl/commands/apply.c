@@ -9,7 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/plan/changes.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/update/update.h"
 
 #define RESET_FLAG                                                                                  \

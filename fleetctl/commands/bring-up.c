@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"

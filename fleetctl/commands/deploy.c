@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/release/report.h"
 #include "fleetctl/update/update.h"

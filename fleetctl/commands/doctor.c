@@ -8,7 +8,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "fleetctl/print/progress.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"

@@ -11,7 +11,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/release/rollback.h"
 #include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/update/update.h"

@@ -17,7 +17,7 @@
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"
 #include "fleetctl/update/update.h"
-#include "lib/model/registry-login.h"
+#include "lib/model/images/registry-login.h"
 #include "lib/unit/options/secret.h"
 
 enum { LINE_MAX_BYTES = 4095 }; /* a terminal drops the rest of a line (termios(3)) */

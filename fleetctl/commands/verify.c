@@ -10,7 +10,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/images.h"
 #include "fleetctl/folder/source.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"

@@ -6,7 +6,7 @@
 
 #include "fleetctl/compose/project.h"
 #include "fleetctl/folder/images.h"
-#include "lib/model/record/variables.h"
+#include "lib/model/record/updates/variables.h"
 #include "lib/unit/quadlet.h"
 #include "programs/quadlet/env.h"
 

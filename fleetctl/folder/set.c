@@ -5,7 +5,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/versions.h"
 
 int set_name_check(const char *name, Diag *diag) {
         if (unit_set_is_valid(name))

@@ -6,7 +6,7 @@
 #include "fleetctl/folder/drop-ins.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/model/record/variables.h"
+#include "lib/model/record/updates/variables.h"
 #include "lib/unit/unit-file.h"
 
 enum {

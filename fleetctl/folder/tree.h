@@ -8,7 +8,7 @@
 #include "fleetctl/folder/drop-ins.h"
 #include "fleetctl/folder/folder.h"
 #include "lib/base/collections/strlist.h"
-#include "lib/model/record/variables.h"
+#include "lib/model/record/updates/variables.h"
 #include "lib/unit/unit-file.h"
 
 enum {

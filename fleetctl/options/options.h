@@ -23,8 +23,9 @@ typedef struct Options {
          * the whole remembered list of endpoints is used. */
         const char *remembered_endpoint;
         const char *cluster; /* name of a login; NULL = the default one, if any; empty = none */
-        struct Login *login; /* borrowed: the login in use (fleetctl/client/login.h), or NULL */
-        const char *driver;  /* how to reach the cluster: "API" */
+        struct Login
+                *login; /* borrowed: the login in use (fleetctl/client/login/login.h), or NULL */
+        const char *driver;          /* how to reach the cluster: "API" */
         const char *etcd_key_prefix; /* accepted and ignored: only fleetd talks to etcd */
         const char *ca_file; /* PEM: authorities trusted to sign the endpoint's certificate; NULL or
                                 empty = those of the system */

@@ -16,7 +16,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/predict/predict.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"

@@ -18,7 +18,7 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/plan/changes.h"
 #include "fleetctl/plan/contents.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/plan/values.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/checks/newer.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The releases of a set, as apply and rollback record them (lib/model/record/release.h).
+/* The releases of a set, as apply and rollback record them (lib/model/record/updates/release.h).
  *
  *     in progress ─┬─> complete ──> rolled back
  *          ^       ├─> failed

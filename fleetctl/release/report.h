@@ -4,7 +4,7 @@
 /* What the log of a CI job says about a deployment. The role deploy may make all these requests. */
 
 #include "fleetctl/cli.h"
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 
 /* The deployable values in this content of a unit, as "TAG=1.4"; NULL if it has none, or if the set's
  * releases cannot be read. The caller frees the result. */

@@ -4,7 +4,7 @@
 /* Gives the content of a unit in a release other values of the deployable variables. Pure. */
 
 #include "fleetctl/folder/folder.h"
-#include "lib/model/record/release.h"
+#include "lib/model/record/updates/release.h"
 
 /* Does the release have a deployable variable in the unit's service? */
 bool revalue_concerns(const Release *release, const char *unit);

@@ -6,7 +6,7 @@
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 
 /* Which units wait for each other. */
 typedef enum RolloutOrder {

@@ -8,7 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/model/record/variables.h"
+#include "lib/model/record/updates/variables.h"
 #include "lib/unit/options/secret.h"
 
 static bool is_set_by_machine(const char *name) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* An update (lib/model/record/update.h), for the process that owns it.
+/* An update (lib/model/record/updates/update.h), for the process that owns it.
  *
  *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
  *     resume-update:  update_load() ----------+

@@ -23,7 +23,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
-#include "lib/unit/sha1.h"
+#include "lib/unit/hash/sha1.h"
 
 /* One option's place in the canonical form. */
 typedef struct CanonicalEntry {

@@ -4,7 +4,7 @@
 /* What the containers of an imported project get on their machine, so that they behave as under Docker.
  * Unless said otherwise, functions return 0 or a negative errno. */
 
-#include "lib/model/image-check.h"
+#include "lib/model/images/image-check.h"
 #include "programs/quadlet/task.h"
 
 /* project.c */

@@ -8,7 +8,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/secret-files.h"
-#include "lib/model/registry-login.h"
+#include "lib/model/images/registry-login.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"

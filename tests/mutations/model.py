@@ -23,7 +23,7 @@ MUTATIONS = [
     ("watched-copy-may-restart", "lib/model/health.c",
      "if (state->fell && is_watched(expectation))", "if (false)",
      "tests/unit/model/test-health", "a watched copy that systemd had to restart has failed"),
-    ("rollback-goes-forward", "lib/model/record/release.c",
+    ("rollback-goes-forward", "lib/model/record/updates/release.c",
      "release->number > number && release->outcome != RELEASE_FAILED",
      "false",
      "tests/sim/simulate-releases", "rollback --set does not return to a release that a rollback has left"),

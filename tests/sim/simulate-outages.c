@@ -16,7 +16,7 @@
 #include <stdarg.h>
 #include <sys/param.h>
 
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/site.h"
 

@@ -3,7 +3,7 @@
 /* Failed deployments with a service whose former version no longer starts. With the argument "trace",
  * it prints what happens. */
 
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 #include "tests/sim/deploy.h"
 #include "tests/unit/fault.h"
 

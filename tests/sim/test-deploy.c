@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
-#include "lib/model/record/release.h"
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/release.h"
+#include "lib/model/record/updates/update.h"
 #include "tests/sim/deploy.h"
 #include "tests/unit/fault.h"
 

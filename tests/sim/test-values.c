@@ -4,7 +4,7 @@
 
 #include <check.h>
 
-#include "lib/model/record/release.h"
+#include "lib/model/record/updates/release.h"
 #include "tests/sim/shop.h"
 #include "tests/unit/fault.h"
 

@@ -24,7 +24,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/http/explain.h"
 #include "fleetctl/client/http/tls.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The logins of this workstation (fleetctl/client/login.h).
+/* The logins of this workstation (fleetctl/client/login/login.h).
  *
  * login exchanges an invitation for a certificate, and saves it. An invitation works for one key only,
  * so the key is written to disk before the authority is asked. A repeated command finds that key again:
@@ -12,7 +12,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/address.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "lib/model/record/record.h"
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/versions.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/sha1.h"
+#include "lib/unit/hash/sha1.h"
 
 #include <stdlib.h>
 #include <string.h>

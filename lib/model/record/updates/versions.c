@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/versions.h"
 
 #include <ctype.h>
 

@@ -16,7 +16,7 @@
  * new term, and the API refuses the requests of earlier terms. */
 
 #include "lib/model/entity/entity.h"
-#include "lib/model/record/release.h"
+#include "lib/model/record/updates/release.h"
 
 /* The intervals and limits of updates. */
 enum {

@@ -7,7 +7,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/data.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/rollout/data.h"
 #include "fleetctl/transfer/transfer.h"
 #include "lib/base/collections/foreach.h"

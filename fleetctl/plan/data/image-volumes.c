@@ -8,7 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/data.h"
 #include "fleetctl/folder/images.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/data/data.h"
 #include "lib/unit/data/undeclared.h"

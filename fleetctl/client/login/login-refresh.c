@@ -9,7 +9,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/key.h"

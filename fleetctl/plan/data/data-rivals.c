@@ -5,7 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/metadata.h"

@@ -12,7 +12,7 @@
  * itself is no secret here.
  */
 
-#include "lib/unit/sha1.h"
+#include "lib/unit/hash/sha1.h"
 
 #include <assert.h>
 #include <string.h>

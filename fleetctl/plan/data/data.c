@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/data.h"

@@ -3,7 +3,7 @@
 /* Says in words on which data each unit will start, and finds those that would lose theirs. Pure. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/plan/data.h"
+#include "fleetctl/plan/data/data.h"
 #include "fleetctl/rollout/data.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/registry-login.h"
+#include "lib/model/images/registry-login.h"
 
 #include "lib/base/macro.h"
 #include "lib/model/json/in.h"

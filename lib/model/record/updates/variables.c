@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/variables.h"
+#include "lib/model/record/updates/variables.h"
 
 #include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"

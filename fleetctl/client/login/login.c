@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/login.h"
+#include "fleetctl/client/login/login.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -3,8 +3,8 @@
 
 /* The numbered releases of a set (docs/guides/updates.md), and queries on their list. Does no I/O. */
 
-#include "lib/model/record/variables.h"
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/variables.h"
+#include "lib/model/record/updates/versions.h"
 
 /* The limits of a ReleasesRecord. */
 enum {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/release.h"
+#include "lib/model/record/updates/release.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/record/update.h"
+#include "lib/model/record/updates/update.h"
 
 #include <inttypes.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
-#include "lib/model/record/versions.h"
+#include "lib/model/record/updates/versions.h"
 
 /* --- JSON --- */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/image-check.h"
+#include "lib/model/images/image-check.h"
 
 #include "lib/base/macro.h"
 #include "lib/model/json/in.h"
