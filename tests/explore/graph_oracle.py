@@ -117,6 +117,9 @@ class Judge:
 
     def _note(self, copy, event):
         step, graph = self.step, self.graph
+        if event.what == "lasted":  # so it may have passed, and fails by itself
+            self.duty[copy] = Duty.FREE
+            return
         if event.what == "killed" and self.runs(copy) and not step.is_cut:
             self.outlast_s[copy] = min(event.time - self.last[copy].time, 60) + 5
         elif event.what != "began" and self.runs(copy):
@@ -174,6 +177,9 @@ class Judge:
                              if Copy(event.unit, event.machine) in self.graph.needs(copy))
             stands = copy in self.step.passed - restless and not self.graph.is_activated(copy) and not is_suspect
             self.duty[copy] = Duty.STOPPED if stands else Duty.FREE
+        for copy in self.step.may_stop & self.missing() & self.lacking:
+            if "notify" not in self.graph.unit_of[copy].words:  # a retry may have been up just then, and been stopped
+                self.duty[copy] = Duty.FREE
         for copy in copies:
             self.duty[copy] = Duty.FREE if copy in restless else Duty.STOPPED
 
@@ -238,7 +244,7 @@ class Judge:
     def judge_success(self, is_current, is_named):
         """The command has just exited with 0. `is_current(copy, version)` says whether that version is the goal's."""
         step, graph = self.step, self.graph
-        for copy in sorted(step.goal - graph.of_kind("setup")):
+        for copy in sorted(step.goal - graph.of_kind("setup") - step.copies_with("lasted")):
             is_job = graph.unit_of[copy].kind in JOBS
             if is_job and copy in step.changed and step.verb == "deploy" and not any(job == copy and is_current(copy, v) for job, v in self.finished):
                 raise Broken("exit 0 is true", copy.unit, "has not run")

@@ -251,7 +251,7 @@ class Story:
             if is_cut_short and number:
                 with contextlib.suppress(OSError, ValueError):  # it has just ended
                     command.send(number)
-            if is_cut_short and not (number and self._wait(has_ended, SLACK_S)):
+            if is_cut_short and not (number and self._wait(has_ended, 6 * UPDATE_TIMEOUT_S)):
                 raise Broken("a command ends", None, f"and this one has only said:\n{command.said()}")
             self.judge.read()
             code, said = None if is_cut_short else command.process.poll(), command.said()
@@ -299,7 +299,7 @@ class Story:
             if not self._is_odd and set_name not in self.unsound:
                 judge.judge_failure()
             self._settle()
-            for copy in sorted((step.passed & judge.launched) - judge.running()):
+            for copy in sorted((step.passed & judge.launched) - judge.running() - step.copies_with("lasted")):
                 if not is_named(copy):
                     raise Broken("a command names what it leaves down", copy.unit, f"is down on {copy.machine}")
         return code

@@ -10,7 +10,7 @@ import time
 from collections import namedtuple
 from pathlib import Path
 
-Event = namedtuple("Event", "time machine unit invocation version what")  # what: began, twice, stopped, finished, failed, defective or killed
+Event = namedtuple("Event", "time machine unit invocation version what")  # what: began, twice, stopped, finished, failed, defective, lasted or killed
 Copy = namedtuple("Copy", "unit machine invocation version pid")  # a program that runs
 Active = namedtuple("Active", "unit machine invocation since")  # a unit that systemd calls active
 
