@@ -35,7 +35,7 @@ PREPARE = f"""printf '%s\\n' overlay bridge veth >/etc/modules-load.d/lab.conf; 
 FIREWALLD = """echo '<zone><interface name="eth0"/><service name="fleet"/><port protocol="tcp" port="7000"/></zone>' >/etc/firewalld/zones/lab.xml
     systemctl enable --now firewalld"""
 UFW = """ufw allow ssh; ufw allow fleet; ufw allow in on eth0 to any port 7000; ufw --force enable; systemctl enable ufw"""
-TRACES = "ip -o link; ip -4 rule; ip -6 rule; ip route show table all; nft list tables; ls /var/lib/fleet /run/fleet; ps -eo comm"
+TRACES = "ip -o link; ip -4 rule; ip -6 rule; ip route show table all; nft list tables; ls /var/lib/fleet /run/fleet; ps -eo comm | grep ^fleet"
 
 
 class Guest(VirtualMachine):

@@ -29,7 +29,7 @@ QEMU = {"amd64": ["qemu-system-x86_64", "-machine", "q35", "-cpu", "Nehalem"], "
 CONSOLE = {"amd64": "ttyS0", "arm64": "ttyAMA0"}
 BOOT_S = 300
 # Debian's policy has denials of its own, at every boot and in podman.
-UNRELATED = re.compile(r"scontext=\S+:(systemd_(networkd|tmpfiles|hostnamed)|syslogd|policykit)_t:"
+UNRELATED = re.compile(r"scontext=\S+:(systemd_(networkd|tmpfiles|hostnamed|journal_init)|syslogd|policykit)_t:"
                        r"|:(podman|iptables)_t:.*:urandom_device_t:|comm=.podman-system-g")
 
 
