@@ -104,6 +104,8 @@ class Judge:
             elif self.duty[copy] in DOWN:
                 raise Broken("what has failed by itself is not started unasked", copy.unit, f"was started on {copy.machine}")
         elif event.what == "stopped" and self.runs(copy) and copy not in self.step.may_stop.union(*self.retried.values()):
+            if any(self.has_failed(need) for other in (copy, *self.graph.needs(copy)) for need in self.graph.named(other, "BindsTo")):
+                return  # it had started beside a retry that has failed
             if self.graph.unit_of[copy].kind in ("backup", "rival") and event.time - self.last[copy].time < GAP_S and self.missing():
                 return  # it has begun between the agent's check and its start
             raise Broken("no run is ended" if is_job else "nothing stops that the step does not take along", copy.unit, f"was stopped on {copy.machine}")
