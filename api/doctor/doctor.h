@@ -150,7 +150,7 @@ typedef struct DoctorView {
         HashMap sets;
         SecretList secrets;
         StrList outdated_secrets; /* secrets for which a unit has a newer value than the store */
-        Requirements *entry; /* owned; NULL without an entry, or if that trusts the links */
+        Requirements *entry;      /* owned; NULL without an entry, or if that trusts the links */
         HashMap locks;
         DoctorAssignment *assignments; /* owned; by machine, then unit */
         size_t n_assignments;

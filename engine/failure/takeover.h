@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The leader takes over the stored updates whose owner is gone (lib/model/record/updates/update.h). It only
- * makes itself the owner; fleetctl does the rest, as a child of the daemon.
+/* The leader takes over the stored updates whose owner is gone (lib/model/record/updates/update.h).
+ * It only makes itself the owner; fleetctl does the rest, as a child of the daemon.
  *
  * An owner is gone if it has handed the update over, or if the record has not changed for
  * UPDATE_SILENCE_S by the leader's own clock. The same goes for the leader's child, so its crash or

@@ -16,13 +16,11 @@ static int error_of(int error) {
 }
 
 int local_http_send(const LocalRequest *request) {
-        const char *json = request->json ?: "";
+        const char *json = request->json ?: "", *path = request->socket ?: "/run/fleet.sock";
         _cleanup_(freep) char *text = text_format(
                 "%s /fleet/v1/%s HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
                 request->method, request->path, strlen(json), json);
-        const int fd = text ? unix_socket_connect(request->socket ?: "/run/fleet.sock",
-                                                  request->timeout_us)
-                            : -ENOMEM;
+        const int fd = text ? unix_socket_connect(path, request->timeout_us) : -ENOMEM;
 
         for (const char *rest = text; fd >= 0 && *rest;) {
                 const ssize_t n = send(fd, rest, strlen(rest), MSG_NOSIGNAL);
