@@ -12,6 +12,7 @@ from harness import wait_for
 
 PROJECT = Path(__file__).resolve().parent / "growing"
 PRODUCTION, STAGING = 8080, 8081
+VISIT_TIMEOUT_S = 10  # as in growing/visit.py
 SERVE = "trap 'exit 0' TERM; {} & wait"
 CGI = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'\n"
 INDEX = "/site/cgi-bin/index.cgi"
@@ -113,6 +114,7 @@ class Growth:
         return len(answers)
 
     def drain(self):
+        [self.drained] = (unit for unit, machine in self.places("shop-*.container").items() if machine is self.spare)
         with self.no_request_fails() as answers:
             self.fleetctl("drain", "--wait", self.spare.name).ok()
         assert self.spare not in self.places("shop-*.container").values()
@@ -139,11 +141,13 @@ class Growth:
         self.check_rows("beside")
 
     def cut_power(self):
-        """Return how many seconds after the cut the last failed request began, and the units that were lost."""
+        """Return how many seconds after the cut requests could still fail, and the units that were lost."""
         self.fleetctl("undrain", self.spare.name).ok()
-        self.fleetctl("rebalance", "--wait").ok()
+        # The drained replica returns there. A rebalance might also bring Redis.
+        self.fleetctl("unload", self.drained).ok()
+        self.fleetctl("apply", "--var", "TAG=2", "shop").ok()
         lost = [unit for unit, machine in self.places("shop-*.container").items() if machine is self.spare]
-        assert [unit for unit in lost if "@" in unit], lost
+        assert lost == [self.drained], lost
         with self.load() as answers:
             self.cut = float(self.admin.exec("date", "+%s.%N").ok())
             self.spare.power_off()
@@ -151,4 +155,4 @@ class Growth:
             self.fleetctl("apply", "--var", "TAG=2", "shop").ok()
         assert answers[-1][1][0] == "2", answers[-1]
         self.check_rows("cut")
-        return max([began for began, words in answers if words[0] == "FAILED"], default=self.cut) - self.cut, lost
+        return max([began + VISIT_TIMEOUT_S for began, words in answers if words[0] == "FAILED"], default=self.cut) - self.cut, lost
