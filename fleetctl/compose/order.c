@@ -105,8 +105,10 @@ void order_translate(Project *project) {
                         node_fault(
                                 project->document, all[i].node,
                                 "it depends on itself, through depends_on, links or network_mode: break the circle");
+                /* For replicas the line names no unit. It stays, since its change would restart
+                 * this one whenever the other goes from one copy to several, or back. */
                 for (size_t k = 0; k < n; k++)
-                        if (all[i].follows[k] && all[k].n_replicas == 1)
+                        if (all[i].follows[k])
                                 container_add(&all[i], IN_UNIT, "After=%s.service", all[k].name);
                 strlist_sort(&all[i].lines[IN_UNIT]);
         }
