@@ -80,6 +80,36 @@ static void check_overwritten(const char *folder, ComposeResult *result) {
         }
 }
 
+static void print_kept(const ComposeItem *secret) {
+        text_print_line(stderr, "Secret %s keeps its value in the cluster, which is not that of %s",
+                        secret->name, secret->origin);
+}
+
+static int refuse_replacing(void) {
+        return cli_fail(
+                "An import replaces no secret. Change each with 'fleetctl secret set NAME', or repeat with --keep-secrets if the cluster's values are right.\nIf they are another project's, import into a folder of another name.");
+}
+
+/* Fails if store_secrets() would, because of a value that the cluster has. Stores nothing. */
+static int check_stored_secrets(const Cli *cli, const ComposeResult *result) {
+        _cleanup_(secret_list_done) SecretList list = { 0 };
+        bool differs = false;
+
+        if (result->n_secrets > 0)
+                (void)secrets_list(cli->client, &list, &(Diag){ 0 });
+        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
+                _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
+
+                if (!secret_list_find(&list, secret->name) ||
+                    secrets_create(cli->client, secret->name, &secret->content, &entry,
+                                   &(Diag){ 0 }) != -EEXIST)
+                        continue;
+                print_kept(secret);
+                differs = true;
+        }
+        return differs ? refuse_replacing() : EXIT_OK;
+}
+
 /* A database keeps the password that it was created with, so an existing secret is never replaced. */
 static int store_secrets(const Cli *cli, const ComposeResult *result) {
         int code = EXIT_OK;
@@ -99,17 +129,11 @@ static int store_secrets(const Cli *cli, const ComposeResult *result) {
                                 "Error storing the secret %s: %s\nThe same command stores those that are missing.",
                                 secret->name, diag_cause(&diag, r));
                 else
-                        text_print_line(
-                                stderr,
-                                "Secret %s keeps its value in the cluster, which is not that of %s",
-                                secret->name, secret->origin);
+                        print_kept(secret);
                 if (r == -EEXIST && !cli->options.keeps_secrets)
                         code = EXIT_FAILED;
         }
-        if (code == EXIT_OK)
-                return EXIT_OK;
-        return cli_fail(
-                "An import replaces no secret. Change each with 'fleetctl secret set NAME', or repeat with --keep-secrets if the cluster's values are right.\nIf they are another project's, import into a folder of another name.");
+        return code == EXIT_OK ? EXIT_OK : refuse_replacing();
 }
 
 /* Does the cluster have this secret, with the same value? Stores nothing. */
@@ -143,7 +167,7 @@ static int compare_secrets(Cli *cli, const ComposeRequest *request, const Compos
                         (void)secrets_list(cli->client, &list, &(Diag){ 0 });
                 if (!is_stored(cli->client, &list, secret))
                         return cli_fail(
-                                "The folder is written, but the cluster may have older values of its secrets, such as %s: repeat with --store-secrets to compare them, or with --keep-secrets to leave them as they are.",
+                                "The cluster may have older values of the secrets, such as %s: repeat with --store-secrets to compare them, or with --keep-secrets to leave them as they are.",
                                 secret->name);
         }
         *ret_are_stored = n_compared == result->n_secrets;
@@ -267,24 +291,26 @@ static void check_machine_choice(const char *folder, StrList *ret_faults) {
                         "it would keep all services on one machine: remove it once the project runs, since those with data stay there anyway");
 }
 
-/* Says what was written, and deals with the secrets. Returns the exit code. */
-static int finish(Cli *cli, const ComposeRequest *request, const char *folder,
-                  const ComposeResult *result) {
-        bool are_stored = cli->options.stores_secrets || result->n_secrets == 0;
-        int code = EXIT_OK;
+/* Returns the exit code. Sets `ret_are_stored` if it finds all secrets in the cluster. */
+static int check_secrets(Cli *cli, const ComposeRequest *request, const ComposeResult *result,
+                         bool *ret_are_stored) {
+        if (cli->options.keeps_secrets)
+                return EXIT_OK;
+        return cli->options.stores_secrets ? check_stored_secrets(cli, result)
+                                           : compare_secrets(cli, request, result, ret_are_stored);
+}
 
+/* Says what was written, and stores the secrets. Returns the exit code. */
+static int finish(Cli *cli, const ComposeRequest *request, const char *folder,
+                  const ComposeResult *result, bool are_stored) {
         for (size_t i = 0; i < result->notes.n_items; i++)
                 cli_warn("%s", result->notes.items[i]);
         warn_of_common_secrets(*request, result);
         text_print_line(stdout, "Wrote %zu files to %s, as the set %s.", result->n_files,
                         label_folder(folder), request->project);
         print_clear_text(result);
-        if (cli->options.stores_secrets)
-                code = store_secrets(cli, result);
-        else if (!cli->options.keeps_secrets)
-                code = compare_secrets(cli, request, result, &are_stored);
-        if (code != EXIT_OK)
-                return code;
+        if (cli->options.stores_secrets && store_secrets(cli, result) != EXIT_OK)
+                return EXIT_FAILED;
         if (!are_stored)
                 print_secrets(result);
         print_placement(request, folder, result);
@@ -301,6 +327,7 @@ static int import(Cli *cli, const char *folder, const char *project) {
                                    &cli->options,
                                    &compose_real_system };
         _cleanup_(compose_result_done) ComposeResult result = { 0 };
+        bool are_stored;
 
         compose_read_former(folder, &former);
         request.former = former;
@@ -308,6 +335,7 @@ static int import(Cli *cli, const char *folder, const char *project) {
         compose_translate(&request, &result);
         if (result.faults.n_items == 0)
                 compose_check_losses(folder, &result, &result.faults);
+        compose_check_flags(folder, &request, &result.faults);
         if (request.layout == COMPOSE_SPREAD_OUT)
                 check_machine_choice(folder, &result.faults);
         if (result.faults.n_items == 0 && !cli->options.force && !only_spreads(request, folder))
@@ -319,10 +347,14 @@ static int import(Cli *cli, const char *folder, const char *project) {
                 (void)report_faults(&result.faults);
                 return cli_fail("Nothing was written.");
         }
+        are_stored = cli->options.stores_secrets || result.n_secrets == 0;
+        if (check_secrets(cli, &request, &result, &are_stored) != EXIT_OK)
+                return cli_fail("Nothing was written.");
+        compose_add_flags(&request, &result);
         compose_write(folder, &result, &result.faults);
         if (result.faults.n_items > 0)
                 return report_faults(&result.faults);
-        return finish(cli, &request, folder, &result);
+        return finish(cli, &request, folder, &result, are_stored);
 }
 
 static int run(Cli *cli) {

@@ -11,6 +11,8 @@
 #define COMPOSE_HEADER "# Written by fleetctl import."
 /* The second line of fleet.set after --spread. */
 #define COMPOSE_SPREAD "# It is spread over machines."
+/* The file with the arguments that the next import must repeat. */
+#define COMPOSE_FLAGS "import.flags"
 /* The subfolder for the files that containers mount. */
 #define COMPOSE_ATTACHED "attached"
 
@@ -89,6 +91,14 @@ void compose_result_done(ComposeResult *result);
 
 /* The item of this name, or NULL. */
 const ComposeItem *compose_item_find(const ComposeItem *items, size_t n_items, const char *name);
+
+/* --- flags.c */
+
+/* Append a fault for each argument of the folder's last import that the request leaves out. */
+void compose_check_flags(const char *folder, const ComposeRequest *request, StrList *ret_faults);
+
+/* Add the file COMPOSE_FLAGS to the result, if the request has such arguments. */
+void compose_add_flags(const ComposeRequest *request, ComposeResult *result);
 
 /* --- disk.c */
 

@@ -33,6 +33,7 @@ class ImportTest(CommandTest):
     def translate(self, *lines, flags="", code=0, rest=""):
         """Import the service web with these further lines. Return the output."""
         self.file("compose.yaml", WEB + "".join(f"    {line}\n" for line in lines) + rest)
+        Path(self.directory, "app/import.flags").unlink(missing_ok=True)
         return self.say("import --force compose.yaml app " + flags, code)
 
     def values(self, option, unit="app-web.container"):
@@ -404,6 +405,36 @@ class Translating(ImportTest):
         self.assertIn("repeat --domain", self.translate(code=1))
         self.translate(flags="--domain=web:80=b.org")
 
+    def test_a_second_import_leaves_out_no_argument(self):
+        self.file("compose.yaml", WEB + "    environment: [API_HOST, PIN, THEME=dark]\n  old: {image: a}\n  debug: {image: a, profiles: [debug]}\n")
+        for name, text in {".env": "API_HOST=live", "staging.env": "API_HOST=test", "other.env": "API_HOST=test", "more.yaml": WEB}.items():
+            self.file(name, text + "\n")
+        words = ["more.yaml", "--domain=web:80=a.org", "--domain=web:80=b.org", "--profile=debug", "--secret=THEME", "--var=PIN=swordfish",
+                 "--var-file=staging.env", "--without=old"]
+
+        def again(words, code=0):
+            return self.say(f"import --force --keep-secrets compose.yaml {' '.join(words)} app", code)
+
+        again(words)
+        before = self.written()
+        self.assertNotIn("swordfish", str(before))
+        for word in words:
+            output = again([other for other in words if other != word], 1)
+            self.assertEqual(re.findall(r"the last import had (\S+): repeat", output), [word.removesuffix("=swordfish")])
+            self.assertEqual(self.written(), before)
+        again([word.replace("staging", "other").replace("b.org", "c.org") for word in words])
+        self.assertNotIn("import.flags", self.say("verify app"))
+        self.file("app/import.flags", self.written()["import.flags"].replace("--var-file=other.env\n", ""))
+        again([word for word in words if "staging" not in word])
+        self.assertEqual(self.values("Environment"), ["API_HOST=live"])
+
+    def test_an_import_that_fails_for_a_secret_writes_nothing(self):
+        self.translate("environment: [TOKEN=one]", flags="--store-secrets")
+        before = self.written()
+        for flags in "", "--store-secrets":
+            self.assertIn("Nothing was written", self.translate("environment: [TOKEN=two, SALT=new, TZ=b]", flags=flags, code=1))
+            self.assertEqual((self.written(), self.secrets()), (before, {"app.web.token": ["one"]}))
+
     def test_a_renamed_service_does_not_return_to_the_example_password(self):
         self.translate("environment: [PASSWORD=example]")
         self.file("compose.yaml", "services: {site: {image: a, environment: [PASSWORD=example]}}")
@@ -527,6 +558,14 @@ class Spreading(ImportTest):
         self.assertEqual(applied()[1], ["app-default.span.network", "app-web.container"])
         change("--force --spread=false", 1)
         self.assertEqual(applied()[1], ["app-default.network", "app-web.container"])
+
+    def test_the_number_of_replicas_restarts_no_other_service(self):
+        for n_replicas in 3, 1, 2:
+            self.spread(proxy={"ports": ["81:80"], "depends_on": ["web"]}, web={"scale": n_replicas, "depends_on": ["db"]}, db=self.DB)
+            planned = self.run_raw("plan", "app")
+            self.assertEqual(planned.stderr, "")
+            self.assertNotIn("restarted", planned.stdout)
+            self.say("apply --healthy-for=0 app")
 
     def test_staging_is_a_second_import(self):
         self.file(".env", "PASSWORD=battery-staple-9\n")
