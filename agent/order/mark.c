@@ -309,13 +309,16 @@ static void note_down(AgentUnit *unit, const HostUnit *host_unit) {
                            host_unit && host_unit->was_stopped ? COURSE_STOPPED : COURSE_ENDED);
 }
 
-/* After `unload` or `destroy`, the cause comes back with another request, and the stop stands. */
+/* After `unload` or `destroy`, the cause comes back with another request, and the stop stands. One that
+ * comes from another machine had only moved, whatever its request. (An unloaded unit names its former
+ * machines for two more seconds, so such a short stop of one that has once moved counts as a move.) */
 static void follow_unassigned(Due *due) {
         const AgentUnit *cause = agent_find(due->unit->agent, due->record.cause);
 
         if (!cause || !agent_assignment(cause))
                 return;
-        if (seen_of(cause)->request == due->cause_request || cause->assignment.skips_jobs)
+        if (seen_of(cause)->request == due->cause_request || cause->assignment.skips_jobs ||
+            cause->assignment.after.n_items > 0)
                 set_course(due->unit, COURSE_TAKEN);
         else
                 agent_end_due(due->unit, COURSE_STOPPED);

@@ -620,6 +620,23 @@ class OfAUnitThatMoves(DependentsTest):
         self.apply(files(first))
         self.assert_alive([("app", 0), ("cache", 0), (proxy, 1)], timeout_s=30)
 
+    def test_an_app_that_stays_behind_returns_with_the_proxy_but_not_after_an_unload(self):
+        def files(machine):
+            return {"proxy.service": server(1, unit=NO_LIMIT, fleet=[*QUICK, f"MachineID={machine.id}"])}
+
+        first, last = self.machines
+        self.apply(files(first))
+        self.apply_others(app=server(0, unit=NEEDS_PROXY, fleet=[*QUICK, f"MachineID={first.id}"]))
+        self.assertIn(IS_DOWN, self.apply(files(last), code=1))
+        self.apply(files(first))
+        self.assert_alive([("app", 0), ("proxy", 1)])
+
+        self.fleetctl("unload", "proxy")
+        wait_for(lambda: "left" not in (self.cluster.record("placement/proxy.service") or {}), what="its earlier move is forgotten")
+        self.apply(files(first))
+        self.assert_alive([("proxy", 1)])
+        self.assertNotIn("due", self.cluster.record(f"state/{first.id}/app.service"))
+
     def test_a_single_unit(self):
         self.check_app_cannot_follow("proxy", [])
 
