@@ -593,13 +593,16 @@ class OfAUnitOfTheSameFolder(BackupTest):
             said = self.apply({"app.service": self.app, "web.service": server(2, unit=self.conflict, fleet=[f"HealthyFor={period}"])}, code=1)
             self.assertIn(self.cause, said)
             self.assertNotIn(WAS_STOPPED, said)
+            self.assertNotIn(IS_DOWN, said)
             self.assert_alive([("app", 0), ("web", 1)])
 
     def test_a_new_one_stays_down_until_the_app_is_pruned(self):
         web = server(1, unit=self.conflict, fleet=["HealthyFor=0"])
         self.apply({"app.service": self.app})
         for _ in range(2):
-            self.assertIn(self.cause, self.apply({"app.service": self.app, "web.service": web}, code=1))
+            said = self.apply({"app.service": self.app, "web.service": web}, code=1)
+            self.assertIn(self.cause, said)
+            self.assertNotIn(IS_DOWN, said)
             self.assert_alive([("app", 0)])
         self.apply({"web.service": web}, "--prune=all")
         self.assert_alive([("web", 1)])

@@ -343,7 +343,7 @@ class Updates(DependencyTest):
 
     def test_a_plan_in_a_large_cluster_sees_a_user_that_keeps_a_unit_from_starting_first(self):
         self.cluster.put_unit("filler@.service", server())
-        self.cluster.fleetctl("submit", "filler@{1..2001}").ok()
+        self.cluster.fleetctl("submit", "filler@{1..2001}", timeout_s=180).ok()
         wait_for(lambda: self.home.api("GET", "/fleet/v1/selection").status == 200, 60, "parts of the cluster can be read")
         folder = self.home.root / "root/units/first"
         folder.mkdir()

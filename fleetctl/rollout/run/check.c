@@ -135,14 +135,30 @@ static bool fail_conflicting(Run *run, const Dependent *copy) {
         return true;
 }
 
-bool run_awaits_dependents(Run *run) {
+bool run_fail_conflicting(Run *run) {
         bool any = false;
 
         FOREACH_DEPENDENT (copy, &run->rollout.dependents.copies)
-                if (is_owed(run, copy))
-                        any |= copy->state == DEPENDENT_RETURNING ||
-                               (copy->state == DEPENDENT_DOWN && fail_conflicting(run, copy));
+                if (is_owed(run, copy) && copy->state == DEPENDENT_DOWN)
+                        any |= fail_conflicting(run, copy);
         return any;
+}
+
+/* The next read shows whether that has helped, so the outcome does not matter. */
+void run_await_unloads(Run *run) {
+        FOREACH_STEP (step, &run->rollout)
+                if (step->gave_way_to == step && !run->rollout.is_stopped)
+                        (void)wait_for_units(run->cli->client,
+                                             &(WaitSpec){ "inactive", "unloaded",
+                                                          step->change->options.timeout_ms },
+                                             &(Unit){ step->change->name }, 1, &(Diag){ 0 });
+}
+
+bool run_awaits_dependents(const Run *run) {
+        FOREACH_DEPENDENT (copy, &run->rollout.dependents.copies)
+                if (is_owed(run, copy) && copy->state == DEPENDENT_RETURNING)
+                        return true;
+        return false;
 }
 
 static void print_down(Run *run, const Dependent *copy) {

@@ -114,8 +114,14 @@ void run_read_left_down(const Run *run);
 /* check.c: add the copies that are due because of the command's units. Returns as run_send(). */
 [[nodiscard]] int run_find_due(Run *run, Diag *diag);
 
-/* Is one of the dependents on its way? So is one that has just failed a step by a conflict. */
-bool run_awaits_dependents(Run *run);
+/* Fail the steps whose units keep a dependent down by Conflicts=. Returns whether there were any. */
+bool run_fail_conflicting(Run *run);
+
+/* Wait for the new units among those, once they have been asked to unload. */
+void run_await_unloads(Run *run);
+
+/* Is one of the dependents on its way? */
+bool run_awaits_dependents(const Run *run);
 
 /* Which dependents are down. */
 typedef enum Debt {

@@ -367,7 +367,12 @@ static int await_dependents(Run *run, Diag *diag) {
                 r = client_waits(run->cli->client, diag) ?: run_observe(run, diag);
                 if (r == 0)
                         roll_out(run);
-                if (r < 0 || run->rollout.is_stopped || !run_awaits_dependents(run))
+                if (r < 0 || run->rollout.is_stopped)
+                        break;
+                if (run_fail_conflicting(run)) {
+                        roll_out(run);
+                        run_await_unloads(run);
+                } else if (!run_awaits_dependents(run))
                         break;
                 sleep_ms(POLL_MS);
         }

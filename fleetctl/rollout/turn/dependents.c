@@ -257,7 +257,9 @@ static void apply_deadline(Dependent *copy, uint64_t now_us) {
                 copy->state = DEPENDENT_DOWN;
                 copy->is_given_up = true;
         }
-        copy->is_given_up |= copy->state == DEPENDENT_DOWN && !is_in_turn;
+        /* A conflict is no failure of the copy, and ends when the other unit gives way. */
+        copy->is_given_up |= copy->state == DEPENDENT_DOWN && !is_in_turn &&
+                             !(copy->is_due && copy->seen->due.state == DUE_CONFLICT);
         if (copy->state == DEPENDENT_UP) {
                 copy->was_up = true;
                 copy->is_given_up = copy->is_excused = false;
