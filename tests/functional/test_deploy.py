@@ -430,8 +430,10 @@ class FormerOneshots(UpdateTest):
         self.assert_alive(replicas(1, 1), timeout_s=10)
         self.unmark("newer")
         n_runs = len(self.runs_of("migrate"))
+        n_reached = self.runs_of("migrate").count(9)  # web fails in the turn of its machine, which may be the first
         self.fleetctl("deploy", "--set=site", "V=1")
-        self.assertEqual(len(self.runs_of("migrate")), n_runs + 2)
+        self.assertEqual(len(self.runs_of("migrate")), n_runs + n_reached)
+        self.assertNotIn("skipped", self.fleetctl("list-units", "migrate.service"))
         self.assert_alive(replicas(1, 1), timeout_s=10)
 
     def test_a_job_hangs_after_a_boot(self):
@@ -744,7 +746,7 @@ class Role(UpdateTest):
         self.mark("down")
         said = self.as_ci("deploy", "--set=site", "V=2")
         self.assertEqual(1, said.rc, str(said))
-        self.assertIn("z-private.service", self.last_update()["dependents"][0])
+        wait_for(lambda: "z-private.service is down since" in self.desk.journal(), what="an admin can see the name")
         self.assertNotIn("private", str(said) + self.request("GET", "/fleet/v1/updates")[1])
         self.fleetctl("destroy", "z-private")
         self.as_ci("deploy", "--set=site", "V=1").ok()

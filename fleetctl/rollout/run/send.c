@@ -72,6 +72,16 @@ static bool add_progress(StrList *list, const char *item) {
         return is_new;
 }
 
+/* Has the step failed only because the new content of a unit in its turn has? Its own may have upgraded
+ * its data, so the way back of a deployment must be free to return to it. */
+static bool has_lost_follower(const Rollout *rollout, const Step *step) {
+        const Step *lost = step->lost_dependent ? rollout_find_step(rollout, step->lost_dependent)
+                                                : NULL;
+
+        return rollout->policy->on_failure == FAILURE_REVERTS_ALL && lost &&
+               step_follows(lost, step) && lost->failure != WAIT_END_NONE;
+}
+
 /* Failures are saved before the revert, or a process that takes the update over would retry the failed
  * version. A revert is more urgent than this write, and the next heartbeat repeats it. So the only
  * error is -ECANCELED: the update was lost. */
@@ -88,7 +98,8 @@ static int save_failures(const Run *run, Diag *diag) {
 
                 if (service->has_failed || step->gave_way_to)
                         has_news |= add_progress(&update->progress.failed, service->name);
-                if (service->is_blameless || (step->gave_way_to && !service->has_failed))
+                if (service->is_blameless || (step->gave_way_to && !service->has_failed) ||
+                    has_lost_follower(&run->rollout, step))
                         has_news |= add_progress(&update->progress.blameless, service->name);
         }
         if (has_news && updates_put(run->cli->client, update, &why) == -ECANCELED)
