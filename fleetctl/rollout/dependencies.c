@@ -443,6 +443,10 @@ void rollout_find_dependencies(Rollout *rollout) {
                         find_pulled_conflicts(rollout, step);
         if (rollout->changes->states)
                 find_reported(rollout);
+        /* The units that such a run needs wait for its end, so its time limit cannot wait for them. */
+        FOREACH_STEP (step, rollout)
+                if (step->change->run >= JOB_RUN_LIMITED && step->change->health == HEALTH_STARTING)
+                        step->n_dependencies = 0;
         find_domain_moves(rollout);
         FOREACH_STEP (step, rollout)
                 find_ties(rollout, step);

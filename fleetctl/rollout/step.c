@@ -520,7 +520,7 @@ static void advance_reverting(Step *step, const RolloutPolicy *policy, const Cha
                 step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
 }
 
-/* Did the step's wait end only because the unit is still held up by WaitFor= or Conflicts=? */
+/* Did the step's wait end only because the unit is still held up by WaitFor= or a run? */
 static bool is_still_waiting(const Step *step) {
         bool any = false;
 

@@ -213,7 +213,7 @@ static void describe_global(const Step *step, const RolloutPolicy *policy, Buf *
 static const char *cause_of_wait(const Step *step) {
         FOREACH_IN_ARRAY (const Copy, copy, step->copies.items, step->copies.n_items)
                 if (copy->wait.end == WAIT_END_WAITING && copy->wait.awaits_run)
-                        return "Conflicts=";
+                        return "for a run to end";
         return "WaitFor=";
 }
 

@@ -29,7 +29,7 @@ typedef enum WaitEnd {
         WAIT_END_SILENT, /* its machine has stopped answering */
         WAIT_END_UNPLACED,
         WAIT_END_TIMEOUT,
-        WAIT_END_WAITING, /* its machine still waits because of WaitFor= or Conflicts= */
+        WAIT_END_WAITING, /* its machine still waits because of WaitFor= or a run */
 } WaitEnd;
 
 /* Which final outcomes of a unit are printed. */
@@ -47,7 +47,7 @@ typedef struct WaitItem {
         bool outlasts_wait; /* the item's deadline is later than this wait's timeout */
         bool has_waited;    /* it has waited for its WaitFor= units since its deadline was set */
         bool has_more_time; /* set by the wait: it timed out only because of WaitFor= */
-        bool awaits_run;    /* with WAIT_END_WAITING: the cause is Conflicts=, and not WaitFor= */
+        bool awaits_run;    /* with WAIT_END_WAITING: the cause is a run, and not WaitFor= */
         char *printed;      /* owned by the caller: the last reason printed, to avoid repeats */
         WaitEnd end;
 } WaitItem;

@@ -296,6 +296,7 @@ typedef struct HostConflict {
         int status;      /* 0 or a negative errno */
         const char *run; /* borrowed: the unit that would be stopped, or NULL */
         bool is_run;     /* that is a run; otherwise it was found by `finds_service` */
+        bool is_along;   /* that run was found by `finds_dependent` */
         bool has_runs;   /* some run may be in progress on the machine */
 } HostConflict;
 
@@ -306,10 +307,11 @@ struct HostConflictQuery {
         const UnitFile *file; /* the content that it gets before that start, or NULL */
         /* It must not cancel another query. */
         void (*done)(HostConflictQuery *query, const HostConflict *answer);
-        bool finds_service; /* also look for any service or unit of the host that is up */
-        ListNode node;      /* in a list of the backend, while the query is pending */
-        char *run;          /* owned by the backend */
-        bool is_run;        /* set by the backend */
+        bool finds_service;    /* also look for any service or unit of the host that is up */
+        bool finds_dependent;  /* also look for a run that has begun, and restarts with the unit */
+        ListNode node;         /* in a list of the backend, while the query is pending */
+        char *run;             /* owned by the backend */
+        bool is_run, is_along; /* set by the backend */
 };
 
 /* Ask which run a start or restart of the unit would end now, because of Conflicts=. A run is that of a

@@ -9,6 +9,7 @@
 #include "lib/model/health.h"
 
 static const char middle[] = " (WaitFor=), which ", conflict_middle[] = " (Conflicts=), which ";
+static const char along_middle[] = " (a restart would end its run), which ";
 
 static const char beginnings[][40] = {
         [WAIT_FOR_UNLIMITED] = "waits for ",
@@ -44,9 +45,10 @@ WaitCause wait_for_format(WaitForStage stage, const char *awaited, Readiness rea
                                                                                 : WAIT_CAUSE_UNITS;
 }
 
-void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]) {
+void wait_for_format_conflict(const char *run, bool is_along, char ret_text[WAIT_FOR_TEXT_BYTES]) {
         (void)snprintf(ret_text, WAIT_FOR_TEXT_BYTES, "%s%s%s%s", beginnings[WAIT_FOR_UNLIMITED],
-                       run, conflict_middle, endings[READINESS_UNFINISHED]);
+                       run, is_along ? along_middle : conflict_middle,
+                       endings[READINESS_UNFINISHED]);
 }
 
 /* Judges a copy whose machine has not carried out the last request yet. */

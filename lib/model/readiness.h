@@ -50,5 +50,6 @@ typedef enum WaitForStage {
 WaitCause wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
                           char ret_text[WAIT_FOR_TEXT_BYTES]);
 
-/* Write the text of a unit whose start would end the run of the unit `run`, and so waits for that. */
-void wait_for_format_conflict(const char *run, char ret_text[WAIT_FOR_TEXT_BYTES]);
+/* Write the text of a unit whose start would end the run of the unit `run`, and so waits for that.
+ * With `is_along` the cause is a restart that reaches the run, and otherwise Conflicts=. */
+void wait_for_format_conflict(const char *run, bool is_along, char ret_text[WAIT_FOR_TEXT_BYTES]);

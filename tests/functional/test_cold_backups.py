@@ -51,9 +51,9 @@ class BackupTest(DependentsTest):
         wait_for((self.desk.root / SCRATCH[1:] / "saved").exists, what="the backup has finished")
         self.assertEqual([1], self.runs_of("backup"))
 
-    def begin_waiting(self, *arguments):
+    def begin_waiting(self, *arguments, waits=WAITS):
         command = self.begin(*arguments)
-        wait_for(lambda: WAITS in command.said() or command.process.poll() is not None, 30, "the command waits")
+        wait_for(lambda: waits in command.said() or command.process.poll() is not None, 30, "the command waits")
         self.assertIsNone(command.process.poll(), command.said())
         return command
 
@@ -183,7 +183,7 @@ class OfTheAppItself(BackupTest):
         self.put_on_machine("backup.service", backup("app.service"))
         self.apply_app()
         self.begin_backup()
-        self.assertIn("still waiting (Conflicts=)", self.fleetctl("apply", "--block-attempts=1", "--var=V=2", FOLDER, code=1))
+        self.assertIn("still waiting (for a run to end)", self.fleetctl("apply", "--block-attempts=1", "--var=V=2", FOLDER, code=1))
         self.assertNotIn("failed", self.fleetctl("history", "app"))
         self.desk.exec("systemctl", "restart", "fleet").ok()
         self.assert_waits("apply", "--var=V=2", FOLDER)
@@ -264,6 +264,41 @@ class OfTheAppItself(BackupTest):
         self.finish_backup()
         self.assertEqual(0, update.wait(), update.said())
         self.assert_alive([("app", 2), ("db", 0)])
+
+
+class ThatNeedsTheDatabase(BackupTest):
+    def apply_site(self, **files):
+        self.apply({"fleet.set": DEPLOYABLE, **{f"{name}.service": versioned(text) for name, text in files.items()}}, "--var=V=1")
+
+    def test_the_database_and_its_app_keep_their_processes_until_the_run_ends(self):
+        self.put_on_machine("dump.target", "[Unit]\nRequires=db.service\n")
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["BindsTo=dump.target"]))
+        self.apply_site(db=server(0, unit=NO_LIMIT, fleet=QUICK), app=server(0, unit=beside("db"), fleet=QUICK))
+        self.desk.exec("systemctl", "start", "--no-block", "backup").ok()
+        wait_for(lambda: ("backup", 1) in self.starts(), what="the backup runs")
+        running = self.assert_alive([("app", 1), ("db", 1)])
+        deployment = self.begin_waiting("deploy", "--set=site", "V=2", waits="waits for backup.service (a restart would end its run)")
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/app.service").get("waits"), what="the app waits, too")
+        self.assert_untouched(running)
+        self.finish_backup()
+        self.assertEqual(0, deployment.wait(), deployment.said())
+        self.assert_alive([("app", 2), ("db", 2)])
+        self.assertEqual([1, 2], self.runs_of("app"))
+
+    def test_a_run_that_waits_for_a_broken_database_holds_up_no_revert(self):
+        self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["Requires=db.service"]))
+        files = {"fleet.set": DEPLOYABLE, "db.service": server(1, fleet=QUICK)}
+        self.apply(files, "--var=V=1")
+        files["db.service"] = server(2, "systemctl start --no-block backup", fleet=["Port=8001", "UpdateTimeout=3s"])
+        self.assertNotIn("waits for backup", self.apply(files, "--var=V=1", code=1))
+        self.assert_alive([("db", 1)])
+        self.assertIn(("backup", 1), self.starts())
+
+    def test_the_way_back_ends_a_migration_that_hangs(self):
+        self.apply_site(db=server(0, fleet=QUICK), migrate=job(0, "test $$VERSION = 1 || sleep 1000", unit=beside("db"), fleet=["UpdateTimeout=2s"]))
+        self.deploy_site("V=2", code=1)
+        self.assert_alive([("db", 1)])
+        self.assertEqual([1, 2], self.runs_of("migrate"))
 
 
 class MigrationTest(BackupTest):

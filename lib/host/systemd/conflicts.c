@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Finds the run that a start would end because of Conflicts= (host_find_conflict()).
+/* Finds the run that a start would end (host_find_conflict()).
  *
  * systemd cannot try a transaction without carrying it out. Nor does the job mode "fail" help: if only
  * the running unit names the conflict, that mode lets both run. So this file follows the dependencies
  * that systemd reports, from any source:
  *
  *   unit --restart reaches--> units --pull in--> units --conflict with--> units --stop reaches--> run
+ *                             \--with `finds_dependent`, one may be the run
  *
  * That takes a call for each unit on the way. So a round of queries first asks whether any run is in
  * progress on the machine, which is rare:
@@ -50,7 +51,8 @@ struct SystemdConflicts {
         HostConflictQuery
                 *current; /* in `open`; the query that `reached` is being read for, or NULL */
         Reached reached[_EFFECT_MAX];
-        Effect effect; /* that of the unit which `call` reads */
+        Effect effect;       /* that of the unit which `call` reads */
+        bool has_passed_run; /* `reached` has a run that counts for other queries */
         SystemdCall call;
 };
 
@@ -60,6 +62,7 @@ static void forget_units(SystemdConflicts *conflicts) {
                 conflicts->reached[i].n_read = 0;
         }
         conflicts->current = NULL;
+        conflicts->has_passed_run = false;
 }
 
 static void end_round(HostSystemd *host, int status) {
@@ -76,7 +79,7 @@ static void end_round(HostSystemd *host, int status) {
                 _cleanup_(freep) char *run = TAKE(query->run);
 
                 query->done(query, &(HostConflict){ status, status < 0 ? NULL : run, query->is_run,
-                                                    has_runs });
+                                                    query->is_along, has_runs });
         }
         loop_defer(host->base.loop, &host->flush);
 }
@@ -202,10 +205,18 @@ static bool is_down(sd_bus_message *properties) {
         return active_state_is_down(active);
 }
 
+/* A run that is only queued, or pauses before a retry, loses nothing in a restart. */
+static bool has_begun_run(sd_bus_message *properties) {
+        const char *sub = "";
+
+        (void)systemd_read_properties(properties, &(SystemdProperty){ "SubState", "s", &sub }, 1);
+        return (begins_with(sub, "start") || streq(sub, "running")) && is_run(properties);
+}
+
 static void end_query(SystemdConflicts *conflicts) {
         HostConflictQuery *query = TAKE(conflicts->current);
 
-        if (query->finds_service)
+        if (query->finds_service || conflicts->has_passed_run)
                 forget_units(conflicts);
         list_remove(&query->node);
         list_append(&conflicts->answered, &query->node);
@@ -217,6 +228,15 @@ static bool is_sought(const HostSystemd *host, const char *name, sd_bus_message 
         return host->conflicts->current->finds_service && !is_down(properties) &&
                (streq_optional(strrchr(name, '.'), ".service") ||
                 host_entry_find(&host->base, name));
+}
+
+static bool is_sought_along(SystemdConflicts *conflicts, const char *name,
+                            sd_bus_message *properties) {
+        if (!has_begun_run(properties))
+                return false;
+        conflicts->has_passed_run = true;
+        return conflicts->current->finds_dependent &&
+               !quadlet_is_same_service(name, conflicts->current->name);
 }
 
 /* Returns 0 or -ENOMEM. */
@@ -238,12 +258,13 @@ static int take_unit(HostSystemd *host, sd_bus_message *properties) {
                 return add_for_start(conflicts, properties);
         if (!has_job && is_down(properties))
                 return 0;
-        if (conflicts->effect == EFFECT_RESTART)
+        if (conflicts->effect == EFFECT_RESTART && !is_sought_along(conflicts, name, properties))
                 return add_for_start(conflicts, properties) ?: add_dependents(reached, properties);
-        if (!is_sought(host, name, properties))
+        if (conflicts->effect == EFFECT_STOP && !is_sought(host, name, properties))
                 return add_dependents(reached, properties);
 
         conflicts->current->is_run = is_run(properties);
+        conflicts->current->is_along = conflicts->effect == EFFECT_RESTART;
         conflicts->current->run = strdup(name);
         if (!conflicts->current->run)
                 return -ENOMEM;
@@ -316,7 +337,7 @@ static int compose_unit(HostSystemd *host, sd_bus_message **ret_call) {
                         return -ENOMEM;
         }
         return systemd_unit_call(host, ret_call, name,
-                                 conflicts->effect == EFFECT_STOP ? "" : systemd_unit_interface,
+                                 conflicts->effect == EFFECT_START ? systemd_unit_interface : "",
                                  NULL);
 }
 

@@ -54,7 +54,7 @@ typedef struct Unit {
         bool follows_job;   /* "followsJob", in requests: the start skips jobs that have just run */
         bool keeps_update;  /* "keepUpdate", in a start or restart: `update` stays as it is */
         bool skips_jobs;    /* "skipsJobs", in requests: the start repeats no job at all */
-        bool awaits_runs;   /* "awaitsRuns", in requests: the start ends no run by Conflicts= */
+        bool awaits_runs;   /* "awaitsRuns", in requests: the start ends no run of another unit */
         bool is_proven;     /* "proven", in requests: WaitFor= ignores jobs of failed updates */
         bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */
         bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */

@@ -86,7 +86,7 @@ typedef struct UnitRecord {
         bool follows_job;    /* the command that made the last request has run a job before it */
         bool has_returned;   /* an earlier request was a way back, and only starts have followed */
         bool skips_jobs;     /* the last request is a way back: its start repeats no job */
-        bool awaits_runs;    /* the last request ends no run by Conflicts=, as in a stored update */
+        bool awaits_runs;    /* the last request ends no other unit's run, as in a stored update */
         bool is_proven;   /* the content has had its jobs, so it does not wait for a rejected one */
         bool is_rejected; /* the update that made the last request has failed at this unit */
         bool has_domains; /* the unit has a record under domains/ */
