@@ -104,7 +104,7 @@ static void check_repairs(Findings *findings, const DoctorMachine *machine) {
         if (tunnel->n_repairs > 0)
                 findings_add(
                         findings, machine->id, NULL,
-                        "fleet's tables in nftables were flushed or changed on %s, and fleet-net has restored them (%zu time%s). If /etc/nftables.conf there has 'flush ruleset', let it flush only its own tables; 'podman network reload --all' restores podman's",
+                        "fleet's tables in nftables were flushed or changed on %s, and fleet-net has restored them (%zu time%s). If /etc/nftables.conf there has 'flush ruleset', let it flush only its own tables, since each flush interrupts the containers' connections",
                         label.text, PLURAL(tunnel->n_repairs));
 }
 

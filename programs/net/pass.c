@@ -159,8 +159,20 @@ static void prepare(Pass *pass) {
 
 /* ---- the setup */
 
-static bool is_table_damaged(const Pass *pass) {
-        return pass->flags & PASS_TABLES_DAMAGED || !kernel_has_table(NFPROTO_INET, NET_TABLE_NAME);
+/* Whoever has flushed fleet's table has flushed podman's, and so closed the published ports. podman
+ * cannot run in this service's sandbox, and is slow. A restart of nftables.service flushes twice, so
+ * the runs take turns. */
+static void restore_podman(void) {
+        Diag diag = { 0 };
+
+        if (net_has_program("podman") &&
+            net_run((const char *[]){ "systemd-run", "--quiet", "--collect", "--no-block",
+                                      "--description=fleet: restores podman's rules in nftables",
+                                      "flock", SPAN_DIRECTORY, FLEET_QUADLET, "reload", NULL },
+                    NULL, NULL, &diag) < 0)
+                log_line(LOG_ERR,
+                         "Published ports are closed until 'podman network reload --all': %s",
+                         diag.message);
 }
 
 static int save_applied(const NetSetup *setup) {
@@ -193,7 +205,8 @@ static int add_spans(Pass *pass) {
 
 static void apply_table(Pass *pass) {
         const StrList *before = &pass->applied.lines[NET_TABLE];
-        const bool is_damaged = is_table_damaged(pass);
+        const bool is_missing = !kernel_has_table(NFPROTO_INET, NET_TABLE_NAME);
+        const bool is_damaged = is_missing || pass->flags & PASS_TABLES_DAMAGED;
         Diag diag = { 0 };
         int r = note(pass, add_spans(pass), &diag);
 
@@ -207,6 +220,8 @@ static void apply_table(Pass *pass) {
                 r = note(pass, net_apply_table(&pass->setup, &diag), &diag) ?: r;
         if (r == 0)
                 (void)note(pass, spans_publish(&pass->spans), &diag);
+        if (is_missing && before->n_items > 0 && kernel_has_table(NFPROTO_INET, NET_TABLE_NAME))
+                restore_podman();
 }
 
 static void apply(Pass *pass) {

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "lib/base/text.h"
 #include "machine/podman.h"
@@ -36,6 +37,15 @@ void firewall_admit(void) {
                                    "ct mark & " MARK " == " MARK " accept " COMMENT))
                 (void)fputs("nft refuses the rules by which projects reach each other's ports\n",
                             stderr);
+}
+
+bool firewall_reload(void) {
+        _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        const int r = podman_run((const char *[]){ "podman", "network", "reload", "--all", NULL },
+                                 STDOUT_FILENO, &said);
+
+        firewall_admit();
+        return r == 0;
 }
 
 /* The name of a service may have characters that nft does not take. */

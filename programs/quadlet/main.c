@@ -10,6 +10,7 @@
  *   name      before a start: check that no foreign container or pod has its name
  *   span      before a start: record the unit's place in networks that span machines (span.h)
  *   project   around a start: treat an imported container as Docker would (project.c)
+ *   reload    restore podman's rules after a flush of nftables; fleet-net has systemd run this
  *
  * Units share networks, so whatever changes them or their services happens under one lock.
  */
@@ -182,6 +183,8 @@ int main(int argc, char **argv) {
 
         if (argc > 2 && streq(argv[1], "project"))
                 return project_run(&(StrList){ argv + 2, (size_t)argc - 2 }) < 0;
+        if (argc == 2 && streq(argv[1], "reload"))
+                return !firewall_reload();
         if (argc > 3 && streq(argv[1], "span")) {
                 r = spans_start(argv[2], &(StrList){ argv + 3, (size_t)argc - 3 });
                 if (r < 0)

@@ -39,6 +39,10 @@ void project_adopt(const Task *task);
 /* Let isolated networks reach published ports, and those of firewall_open(). */
 void firewall_admit(void);
 
+/* Have podman write its rules again, with any driver, and add those of firewall_admit(). Returns
+ * whether podman has succeeded. */
+bool firewall_reload(void);
+
 /* Open a port such as "tcp/80" at an address of this service's container; or close all of them. */
 void firewall_open(const char *service, const char *ip, const char *port);
 void firewall_close(const char *service);
