@@ -85,17 +85,21 @@ static int add_target(ShortName *name, uint32_t address, bool is_silent) {
 }
 
 /* The name that podman makes up for each replica would use up the addresses, and who gives a container
- * an alias calls it by that. A container of another network may have the same number after a
- * restore. */
+ * an alias calls it by that. Another network may have got the same number after a restore, though not
+ * on the same machine. */
 static int take_container(SpanPlace place, Span *span, const char *unit, char *line) {
         const uint32_t address = parse_address(strsep(&line, " "));
         char *names = strsep(&line, " "), *network = strsep(&line, " ");
+        const unsigned machine = address >> SPAN_HOST_BITS & SPAN_MACHINES_MAX;
         const char *first = names;
 
-        if (!network || !begins_with(network, unit) ||
-            !STREQ_ANY(network + strlen(unit), "", SPAN_SILENT) ||
+        if (!network ||
             (address ^ span_network_address(place, span->number)) >> SPAN_NETWORK_SHIFT != 0)
                 return 0;
+        if (!begins_with(network, unit) || !STREQ_ANY(network + strlen(unit), "", SPAN_SILENT)) {
+                span->is_foreign[machine] = machine != place.machine;
+                return 0;
+        }
         for (const char *text; (text = strsep(&names, ","));) {
                 ShortName *name;
 

@@ -32,12 +32,39 @@ static int print_own(const Spans *spans, Buf *out) {
         return r ?: buf_append_string(out, " }; }\n");
 }
 
+/* Parts two networks that have the same number. One machine's rules suffice, so it is enough that
+ * either knows of the other's containers. */
+static int print_foreign(const Spans *spans, Buf *out) {
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Span, span, spans->items, spans->n_items)
+                for (unsigned i = 1; r == 0 && i <= SPAN_MACHINES_MAX; i++) {
+                        const SpanPlace there = { spans->place.range, i };
+
+                        if (span->is_foreign[i])
+                                r = buf_printf(
+                                        out,
+                                        "  ip saddr %1$s/26 ip daddr %2$s/26 reject\n"
+                                        "  ip saddr %2$s/26 ip daddr %1$s/26 reject\n",
+                                        span_spell(span_address(spans->place, span->number, 0))
+                                                .text,
+                                        span_spell(span_address(there, span->number, 0)).text);
+                }
+        return r;
+}
+
 /* A connection whose address was translated is for a published port, or for a name in the sender's own
  * network. The mark is that of a port that programs/quadlet/firewall.c has opened. */
-static int print_filter(const char *range, Buf *out) {
+static int print_filter(const Spans *spans, const char *range, Buf *out) {
+        const int r = buf_append_string(
+                              out,
+                              "chain span_forward { type filter hook forward priority filter\n")
+                              ?: print_foreign(spans, out);
+
+        if (r < 0)
+                return r;
         return buf_printf(
                 out,
-                "chain span_forward { type filter hook forward priority filter\n"
                 "  ct direction reply accept\n"
                 "  iifname " INTERNAL_BRIDGE " ip daddr & " HOST_MASK " == 0.0.0.%d reject\n"
                 "  iifname . ip daddr & " NETWORK_MASK " @span_own accept\n"
@@ -116,6 +143,6 @@ int spans_print_rules(const Spans *spans, Buf *out) {
                                   "  oifname \"fleet*\" ip daddr %s/12 reject\n"
                                   "}\n",
                                   range.text);
-        return print_own(spans, out) ?: print_filter(range.text, out)
+        return print_own(spans, out) ?: print_filter(spans, range.text, out)
                        ?: print_sources(spans->place, range.text, out) ?: print_names(spans, out);
 }

@@ -29,6 +29,8 @@ typedef struct Span {
         bool is_known;    /* fleetd has listed its containers */
         ShortName *names; /* owned; those that lost their containers first come first */
         size_t n_names;
+        /* By their numbers: the other machines on which another network has this one's addresses. */
+        bool is_foreign[SPAN_MACHINES_MAX + 1];
 } Span;
 
 /* All of them. Zero it, and set `place`. */

@@ -66,6 +66,18 @@ START_TEST(test_a_name_leads_only_into_its_own_network) {
 }
 END_TEST
 
+START_TEST(test_networks_with_one_number_are_kept_apart) {
+        pass(LINE(254,
+                  "web") "10.32.0.126 db b.network,silent 1 u m\n10.32.0.190 db b.network 1 u m\n");
+        expect("web",
+               "filter\n  ip saddr 10.32.0.128/26 ip daddr 10.32.0.64/26 reject\n"
+               "  ip saddr 10.32.0.64/26 ip daddr 10.32.0.128/26 reject\n  ct direction reply");
+        pass(LINE(254, "web") SILENT(126));
+        ck_assert_ptr_null(strstr(f.rules.data, "/26"));
+        tear_down();
+}
+END_TEST
+
 START_TEST(test_stable_addresses_are_limited) {
         _cleanup_(buf_done) Buf lines = buf_make(SPAN_HOSTS_MAX_BYTES);
 
@@ -84,6 +96,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_a_name_keeps_its_address_while_containers_come_and_go,
                                        test_a_name_leads_only_into_its_own_network,
+                                       test_networks_with_one_number_are_kept_apart,
                                        test_stable_addresses_are_limited };
 
         return tests_run("net span", tests, ELEMENTSOF(tests));
