@@ -120,7 +120,7 @@ static int on_spans(ApiCall *call, const RegistryPage *page) {
         if (page->n_records > 0)
                 return api_call_error(
                         call, 409,
-                        "%s has Span=true, and needs the network between machines: destroy it and its containers first",
+                        "%s has Span=true, and needs the network between machines: if it is imported, repeat the import with --force --spread=false, and apply; otherwise destroy it and its containers",
                         page->records->key.unit);
         registry_write_if_unchanged_since(&call->write, (RecordKey){ RECORD_SPAN }, "", "\xff",
                                           page->revision);

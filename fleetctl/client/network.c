@@ -18,8 +18,11 @@ int client_get_network(Client *client, NetworkView *ret_view, Diag *diag) {
 int client_put_network(Client *client, const NetworkRecord *wanted, Diag *diag) {
         ClientCall call = { "PUT", "network", .feature = FEATURE_NETWORK, .is_change = true,
                             .sends = { &network_record_schema, wanted } };
+        const int r = client_call(client, &call, diag);
 
-        return client_call(client, &call, diag);
+        /* No script of fleet 1.0 looks for the code in these refusals. */
+        return r < 0 && call.refusal.code == 409 ? diag_set(diag, r, "%s", call.refusal.message)
+                                                 : r;
 }
 
 int client_survey_network(Client *client, NetworkSurvey *ret_survey, Diag *diag) {

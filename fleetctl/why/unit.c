@@ -102,6 +102,10 @@ static void add_reported(Story *story) {
         StateVerdict *verdict = &story->verdict;
 
         *verdict = lines_judge(lines, state, story->expectation);
+        /* Its machine has loaded it, and has yet to start it. */
+        if (verdict->kind == STATE_ENDED && verdict->health != GROUP_FAILING &&
+            streq_optional(story->evidence->unit.current_state, "loaded"))
+                *verdict = (StateVerdict){ STATE_OTHER, GROUP_UNSETTLED, "starting" };
         if (verdict->health == GROUP_INACTIVE && story->evidence->activator) {
                 verdict->kind = STATE_IDLE;
                 verdict->word = "idle";

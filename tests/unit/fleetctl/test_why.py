@@ -63,6 +63,15 @@ class WhyTest(RemoteTest):
 
 
 class Why(WhyTest):
+    def test_a_copy_that_is_only_loaded_has_not_ended(self):
+        self.place("web.service", M2)
+        self.state("web.service", M2, "inactive", "dead")
+        for current, word in ("loaded", "starting"), ("launched", "ended"):
+            self.cluster.units["web.service"]["currentState"] = current
+            text = self.why("-n", "0", "web")
+            self.assertIn(f"web.service: {word} on m2", text)
+            self.assertEqual("somebody stopped it" in text, word == "ended")
+
     def test_why_tells_of_a_crash_loop(self):
         self.place("web@3.service", M2)
         self.event(-60, "requested", "web@3.service", desiredState="launched", hash="1" * 40, by="anna@laptop", change="created")
