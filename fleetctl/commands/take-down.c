@@ -13,6 +13,7 @@
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/plan/intent.h"
 #include "fleetctl/rollout/checks/newer.h"
 #include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
@@ -454,6 +455,7 @@ static int finish_destroy(const Cli *cli, const Found *found, LostWatch *watch) 
 static int run_destroy(Cli *cli) {
         _cleanup_(found_done) Found found = { 0 };
         _cleanup_(lost_watch_done) LostWatch watch = { 0 };
+        _cleanup_(strlist_done) StrList faults = { 0 };
         int code;
 
         if (cli->options.set)
@@ -464,6 +466,11 @@ static int run_destroy(Cli *cli) {
                 return EXIT_FAILED;
         if (found.n_units == 0)
                 return check_missing(cli, &found, "destroy", found_fail_empty());
+        resources_check_destroyed(cli->client, found.units, found.n_units, &faults);
+        FOREACH_IN_ARRAY (char *, fault, faults.items, faults.n_items)
+                (void)cli_fail("%s", *fault);
+        if (faults.n_items > 0)
+                return cli_fail("Nothing was destroyed.");
         if (!cli->options.no_block)
                 lost_list_machines(cli->client, &found, &watch);
         code = remove_units(cli, found.units, found.n_units, 0);

@@ -155,6 +155,12 @@ void entry_rules_check(Client *client, const Intent *intent, StrList *ret_faults
 /* Append a fault for each change of a network or volume that podman would ignore (resources.c). */
 void resources_check(Client *client, const Intent *intent, StrList *ret_faults);
 
+/* Append a fault for each unit that would lose a network with Span=true, if these units are destroyed,
+ * or these changes are made. resources_check() includes the latter. */
+void resources_check_destroyed(Client *client, const Unit *units, size_t n_units,
+                               StrList *ret_faults);
+void resources_check_pruned(Client *client, const Changes *changes, StrList *ret_faults);
+
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
 
 /* Write the changes to the file at `path`, which only its owner can read afterwards. Returns 0, or a

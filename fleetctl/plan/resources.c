@@ -109,9 +109,58 @@ static bool is_renamed(const Intent *intent, const Unit *old, const Change *chan
                !folder_find(&intent->folder, old->name) && keeps_name(old, change);
 }
 
+static bool spans(const Unit *unit) {
+        return quadlet_kind(unit->name) == QUADLET_NETWORK && unit->options &&
+               span_is_set(unit->options);
+}
+
+/* The containers would keep running, and fail at their next start. `spared` are no users afterwards. */
+static void check_users(Client *client, const StrList *networks, const StrList *spared,
+                        StrList *ret_faults) {
+        _cleanup_(snapshot_done) Snapshot cluster = { 0 };
+        Diag diag = { 0 };
+
+        if (networks->n_items > 0 && snapshot_read(client, NULL, &cluster, &diag) < 0) {
+                faults_add(ret_faults, "Error reading the cluster", "%s", diag.message);
+                return;
+        }
+        FOREACH_IN_ARRAY (char *, network, networks->items, networks->n_items)
+                FOREACH_IN_ARRAY (const Unit, unit, cluster.units.units, cluster.units.n_units)
+                        if (uses(unit, *network) && !strlist_has(spared, unit->name))
+                                faults_add(
+                                        ret_faults, *network,
+                                        "%s could not start again without it: destroy that too, or first take it out of this network",
+                                        unit->name);
+}
+
+void resources_check_destroyed(Client *client, const Unit *units, size_t n_units,
+                               StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList networks = { 0 }, spared = { 0 };
+
+        FOREACH_IN_ARRAY (const Unit, unit, units, n_units) {
+                xstrlist_add(&spared, unit->name);
+                if (spans(unit))
+                        xstrlist_add(&networks, unit->name);
+        }
+        check_users(client, &networks, &spared, ret_faults);
+}
+
+/* changes_find() has checked the folder's own units. */
+void resources_check_pruned(Client *client, const Changes *changes, StrList *ret_faults) {
+        _cleanup_(strlist_done) StrList networks = { 0 }, spared = { 0 };
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                xstrlist_add(&spared, change->name);
+                if (change->kind == CHANGE_PRUNE && spans(change->current))
+                        xstrlist_add(&networks, change->name);
+        }
+        check_users(client, &networks, &spared, ret_faults);
+}
+
 void resources_check(Client *client, const Intent *intent, StrList *ret_faults) {
         const Page *units = &intent->cluster.units;
 
+        resources_check_pruned(client, &intent->changes, ret_faults);
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
                 const QuadletKind kind = quadlet_kind(change->name);
 

@@ -49,6 +49,7 @@ static int plan(Client *client, Intent *intent, Diag *diag) {
 static int remove_once(Update *update) {
         Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { .name = "the removal", .set = cli->options.set };
+        _cleanup_(strlist_done) StrList faults = { 0 };
         Diag diag = { 0 };
         const int r = plan(cli->client, &intent, &diag);
         int code;
@@ -61,6 +62,11 @@ static int remove_once(Update *update) {
                 if (cli->options.strict)
                         return EXIT_FAILED;
         }
+        resources_check_pruned(cli->client, &intent.changes, &faults);
+        FOREACH_IN_ARRAY (char *, fault, faults.items, faults.n_items)
+                (void)cli_fail("%s", *fault);
+        if (faults.n_items > 0)
+                return cli_fail("Nothing was destroyed.");
         update_name_removal(update, intent.set);
         code = update_begin(update, &intent);
         return code != EXIT_OK ? code : carry_out_apply(update, &intent);
