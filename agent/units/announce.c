@@ -8,7 +8,8 @@
  *
  * A container or pod in a network that spans machines is announced even without Port=. At first it is
  * *silent*: its short names prefer other copies, until it listens on any port or ANY_PORT_US have
- * passed. If its last run here listened, its healthy period waits for that, too. */
+ * passed. If its last run here listened, its healthy period waits for that, too. Without such a run,
+ * it waits if the file says PortCheck=true. */
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -302,12 +303,14 @@ static void survey_any_port(Announcement *announcement) {
         announcement->is_silent = found != HOST_LISTENING_UNKNOWN &&
                                   found != HOST_LISTENING_OUTSIDE &&
                                   waited_us(announcement) < ANY_PORT_US;
-        if (!announcement->is_silent)
-                announcement->is_server = found == HOST_LISTENING_OUTSIDE;
+        if (!announcement->is_silent && found != HOST_LISTENING_UNKNOWN)
+                announcement->habit = found == HOST_LISTENING_OUTSIDE ? HABIT_SERVES : HABIT_SILENT;
 }
 
 static bool awaits_any_port(const Announcement *announcement) {
-        return announcement->is_silent && announcement->is_server;
+        return announcement->is_silent &&
+               (announcement->habit == HABIT_UNKNOWN ? announcement->is_meant_to_serve
+                                                     : announcement->habit == HABIT_SERVES);
 }
 
 /* Unreachable ports are a failure at once only if the unit's health check has passed. Otherwise it may
@@ -341,7 +344,7 @@ static void describe_survey(Announcement *announcement, const char *hint) {
         else if (missing > 0 && waited_us(announcement) >= QUIET_US)
                 reason = text_format("waits for its program to listen on port %u (Port=)", missing);
         else if (awaits_any_port(announcement) && waited_us(announcement) >= QUIET_US)
-                reason = strdup("waits for its program to listen on a port, as it did before");
+                reason = strdup("waits for its program to listen on a port, for at most a minute");
         if (*hint && reason && !streq_optional(reason, announcement->reason))
                 log_unit(LOG_WARNING, name, "%s: %s", name, reason);
         free(announcement->reason);
@@ -419,6 +422,7 @@ static int take_options(Announcement *announcement, const UnitFile *file) {
         routes = (DomainClaims){ 0 };
         announcement->own_network = sandbox_own_network(file);
         announcement->checks_ports = endpoint_checks_ports(file);
+        announcement->is_meant_to_serve = unit_file_is_true(file, "X-Fleet", "PortCheck");
         announcement->start_timeout_us = unit_start_timeout_ms(file) * US_PER_MS;
         announcement->has_own_domain = domain_is_of_instance(file);
         announcement->delay = stop_delay_read(file);

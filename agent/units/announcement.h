@@ -39,6 +39,13 @@ typedef enum Reach {
         REACH_NONE,
 } Reach;
 
+/* Was a unit without Port= listening when it last ceased to be silent on this machine? */
+typedef enum Habit {
+        HABIT_UNKNOWN,
+        HABIT_SERVES,
+        HABIT_SILENT,
+} Habit;
+
 /* What the kernel says about a unit's ports. */
 typedef struct Survey {
         Reach reach;
@@ -67,7 +74,8 @@ typedef struct Announcement {
         Forwards forwards;
         StrList networks; /* owned; as in EndpointRecord, like the next */
         bool is_silent;
-        bool is_server; /* it was listening when it last ceased to be silent */
+        bool is_meant_to_serve; /* its file says PortCheck=true, which is also the default */
+        Habit habit;
         bool checks_ports;
         bool has_listened;         /* all ports have, at some time in this run */
         bool has_warned;           /* of a missing address, in this run */

@@ -339,6 +339,10 @@ void process_translate_supervision(Container *container) {
         if (container->is_job && container->n_replicas > 1)
                 node_fault(container->document, container->node,
                            "it is a job, which runs once: remove its replicas");
+        /* A moved or renamed copy must listen before its predecessor stops. */
+        if (container->project->is_spread && !container->is_job && !has_check(container) &&
+            (container->n_replicas > 1 || is_followed(container) || ports_are_named(container)))
+                container_add(container, IN_FLEET, "PortCheck=true");
         translate_restart(container);
         if (grace) {
                 container_add(container, IN_CONTAINER, "StopTimeout=%u", grace_s);

@@ -109,7 +109,7 @@ class Span(NetworkTest):
             return (f"[Container]\nImage={self.push(name + ':1')}\n{lines}\n[Service]\nRestart=always\n"
                     f"[X-Fleet]\nMachineMetadata=hostname={machine}\n{fleet}\n")
 
-        self.web = "[Container]\nImage={}\nNetwork=shop.network:alias=web\n[Service]\nRestart=always\n[X-Fleet]\nConflicts=web@*\n"
+        self.web = "[Container]\nImage={}\nNetwork=shop.network:alias=web\n[Service]\nRestart=always\n[X-Fleet]\nConflicts=web@*\nPortCheck=true\n"
         m1.fleetctl("drain", "m3").ok()
         self.addCleanup(m1.fleetctl, "undrain", "m3")
         web = self.web.format(self.push("web:1"))
@@ -127,7 +127,8 @@ class Span(NetworkTest):
 
     def check_refusals(self):
         m1 = self.machines[0]
-        self.assertIn("Span=true", m1.fleetctl("network", "off").err)
+        self.assertRegex(m1.fleetctl("network", "off").err, r"off: \S+ has Span=true.*--spread=false")
+        self.assertIn("Nothing was destroyed", m1.fleetctl("destroy", "shop.network").err)
         self.assertIn("Span= cannot be changed", self.apply({"shop.network": "[Network]\nNetworkName=shop\n"}).err)
         write(m1, "/root/units/all/shop.network", "[Network]\nNetworkName=shop\n" + SPANS)
 
@@ -189,6 +190,13 @@ class Span(NetworkTest):
         for machine in m1, m3:
             podman(machine, "rm", "-f", "-t0", "plain")
 
+    def check_shared_number(self):
+        """As after a restore: m1 hears that the database, at the same address, is in another network."""
+        rename = 'cd /run/fleet/names; sed -i "/ db[ ,]/s/ $0 / $1 /" $(grep -l " $0 " *.net)'
+        for names, page in (("back.network", "other.network"), ""), (("other.network", "back.network"), "db:1"):
+            self.machines[0].exec("sh", "-ec", rename, *names).ok()
+            wait_for(lambda: get(self.app, self.db.address("back")) == [page], 30, f"the database is in {names[1]}")
+
     def check_update_and_drain(self):
         m1, m2, m3 = self.machines
         stable = self.app.resolve("web")
@@ -197,8 +205,8 @@ class Span(NetworkTest):
         self.apply({"web@1.container": web, "web@2.container": web}).ok()
         m1.fleetctl("undrain", "m3").ok()
         m1.fleetctl("drain", "m2").ok()
-        wait_for(lambda: {replica.machine for replica in self.replicas()} == {m1, m3}, 60, "a replica has moved")
-        wait_for(lambda: "silent" not in m1.exec("sh", "-c", "cat /run/fleet/names/*.net").ok(), 30, "it listens")
+        wait_for(lambda: "systemd-web" not in podman(m2, "ps"), 60, "the old copy has stopped", pause_s=0.5)
+        self.assertEqual([get(replica, "127.0.0.1") for replica in self.replicas() if replica.machine is m3], [["web:2"]], "its successor listens")
         m1.fleetctl("undrain", "m2").ok()
         m1.exec("touch", "/run/enough").ok()
         self.assertEqual(set(m1.exec("cat", "/run/load").ok().split()), {"web:1", "web:2"})
@@ -236,6 +244,7 @@ class Span(NetworkTest):
 
         m1.exec("nft", "flush", "ruleset").ok()
         wait_for(lambda: get(self.app, stable) == ["db:1"], 30, "the rules are back")
+        wait_for(lambda: get(m3, f"{m1.address}:8080") == ["app:1"], 30, "so are podman's")
 
         m2.power_off()
         m2.power_on()
@@ -261,6 +270,7 @@ class Span(NetworkTest):
         self.check_refusals()
         self.check_names()
         self.check_matrix()
+        self.check_shared_number()
         self.check_update_and_drain()
         self.check_power_cut()
         self.check_without_store()

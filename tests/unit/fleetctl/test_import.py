@@ -567,6 +567,25 @@ class Spreading(ImportTest):
             self.assertNotIn("restarted", planned.stdout)
             self.say("apply --healthy-for=0 app")
 
+    def test_what_may_serve_must_listen_before_it_passes(self):
+        self.spread(web={"scale": 2}, api={"expose": [80]}, cache={}, db={"healthcheck": {"test": "true"}}, worker={"depends_on": ["cache", "db"]})
+        self.assertCountEqual([name for name, text in self.written().items() if "PortCheck=true" in text],
+                              ["app-web@.container", "app-api.container", "app-cache.container"])
+
+    def test_a_network_is_destroyed_only_with_its_containers(self):
+        self.spread(web={})
+        self.say("apply --healthy-for=0 app")
+        self.cluster.add("guest.container", "[Container]\nImage=a.org/a\nNetwork=app-default.span.network\n", "launched")
+        before = set(self.cluster.units)
+        self.file("none/fleet.set", "app\n")
+        self.file("none/a.service", "[Service]\nExecStart=/bin/true\n")
+        for line, users in (("destroy app-default.span.network", ["app-web", "guest"]), ("destroy app-*", ["guest"]), ("destroy --set=app", ["guest"]),
+                            ("apply --prune=all --take-from=app none", ["guest"])):
+            self.assertEqual(re.findall(r"(\S+).container could not start again", self.say(line, 1)), users, line)
+            self.assertEqual(set(self.cluster.units), before)
+        self.say("destroy guest.container app-*")
+        self.assertEqual(self.cluster.units, {})
+
     def test_staging_is_a_second_import(self):
         self.file(".env", "PASSWORD=battery-staple-9\n")
         self.file("staging.env", "PASSWORD=correct-horse-7\n")
