@@ -161,14 +161,14 @@ static void prepare(Pass *pass) {
 
 /* Whoever has flushed fleet's table has flushed podman's, and so closed the published ports. podman
  * cannot run in this service's sandbox, and is slow. A restart of nftables.service flushes twice, so
- * the runs take turns. */
+ * the runs take turns; the slash keeps flock from creating a file. */
 static void restore_podman(void) {
         Diag diag = { 0 };
 
         if (net_has_program("podman") &&
             net_run((const char *[]){ "systemd-run", "--quiet", "--collect", "--no-block",
                                       "--description=fleet: restores podman's rules in nftables",
-                                      "flock", SPAN_DIRECTORY, FLEET_QUADLET, "reload", NULL },
+                                      "flock", SPAN_DIRECTORY "/", FLEET_QUADLET, "reload", NULL },
                     NULL, NULL, &diag) < 0)
                 log_line(LOG_ERR,
                          "Published ports are closed until 'podman network reload --all': %s",
