@@ -105,6 +105,15 @@ static bool is_socket_coming(const Agent *agent, const StrList *units) {
         return false;
 }
 
+/* Is fleet about to start a unit that pulls the job in again? systemd cannot name that conflict yet,
+ * and a later start of the excluded unit in the same batch would cancel the other. */
+static bool is_job_coming(const AgentUnit *job) {
+        FOREACH_IN_MAP (const AgentUnit, unit, &job->agent->units, node)
+                if (unit->is_gathered && !agent_due(unit) && agent_needs(unit, job))
+                        return true;
+        return false;
+}
+
 static DueState find_obstacle(const Due *due) {
         const AgentUnit *unit = due->unit;
         const bool is_excluded = agent_course(unit) == COURSE_EXCLUDED;
@@ -113,7 +122,7 @@ static DueState find_obstacle(const Due *due) {
         DueState obstacle = DUE_NONE;
 
         agent_list_needed(unit, &units);
-        if (is_socket_coming(unit->agent, &units))
+        if (is_socket_coming(unit->agent, &units) || (is_excluded && cause && is_job_coming(cause)))
                 return DUE_REQUEST;
         if (!cause && agent_course(unit) == COURSE_UNASSIGNED)
                 obstacle = DUE_NEED;
@@ -215,7 +224,10 @@ static void set_plan(Due *due, DuePlan plan) {
 
 static void decide(Due *due) {
         AgentUnit *unit = due->unit;
-        DueCopy copy = has_job(unit) ? DUE_COPY_BUSY : DUE_COPY_IDLE;
+        const HostUnit *host_unit = agent_host_unit(unit);
+        /* systemd shows "failed" for a moment before Restart= acts. That crash must not count twice. */
+        DueCopy copy = has_job(unit) || (host_unit && host_unit->may_restart) ? DUE_COPY_BUSY
+                                                                              : DUE_COPY_IDLE;
 
         if (agent_unit_is_up(unit))
                 copy = has_passed(due) ? DUE_COPY_PASSED : DUE_COPY_UP;
