@@ -27,7 +27,7 @@
  * successor is waiting for it.
  *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
- * run (agent/units/timer.c), and so may any other oneshot that is only loaded.
+ * run (agent/units/timer.c), and so may any other oneshot whose run no request has begun.
  *
  * A global unit has no placement. While the machine was away for long, its assignment here may have
  * been removed (engine/failure/failover.h); the leader writes it again when it sees the machine
@@ -386,11 +386,15 @@ static bool needs_successor(const Handover *handover) {
         }
 }
 
-/* Is it a oneshot at work for a path, a socket or another unit? No successor would repeat this run. */
+/* Is it a oneshot at work for a path, a socket, another unit or an admin? It may be a job whose request
+ * is done. No successor would repeat this run. */
 static bool is_in_run(const Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
+        const bool is_extra = handover->goal == GOAL_RUN && handover->is_planned &&
+                              !agent_has_job(unit) && unit->job_kind == AGENT_JOB_SINGLE;
 
-        return handover->goal == GOAL_ON_DEMAND && agent_progress(agent_unit_active(unit)) == 1 &&
+        return (handover->goal == GOAL_ON_DEMAND || is_extra) &&
+               agent_progress(agent_unit_active(unit)) == 1 &&
                !host_unit_is_restarting(agent_host_unit(unit)) && !unit_keeps_running(unit);
 }
 

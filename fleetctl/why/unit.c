@@ -7,6 +7,7 @@
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/model/entity/state-health.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
@@ -112,6 +113,10 @@ static void add_reported(Story *story) {
         }
         if (verdict->kind == STATE_UP && is_held_by_service(story))
                 verdict->word = "active";
+        /* A job's success moves with it. */
+        if (verdict->kind != STATE_IDLE && state->facts.ended_s == 0 &&
+            unit_state_health(state, story->expectation).health == HEALTH_FINISHED)
+                verdict->word = "finished earlier, and now";
         lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
                   lines_machine(lines, story->machine),
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));

@@ -55,6 +55,7 @@ class Jobs(ClusterTest):
         second = self.wait_done(*(m for m in self.machines if m is not first))
         first.exec("systemctl", "start", "fleet.socket", "fleet.service").ok()
         self.cluster.wait_for_machines(self.machines)
+        self.assertIn(f"finished earlier, and now on {second.name}", self.cluster.fleetctl("why", "job.service").out)
 
         second.power_off()
         left = [m for m in self.machines if m is not second]

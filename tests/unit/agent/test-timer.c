@@ -208,6 +208,22 @@ START_TEST(test_run_of_a_plain_timer_outlasts_a_move) {
 }
 END_TEST
 
+START_TEST(test_run_by_hand_outlasts_a_move) {
+        for (size_t i = 0; i < 4; i++) {
+                begin_with(TIMER, SERVICE "MachineOf=a.timer\n");
+                until_ms(10000);
+                if (i & 1)
+                        sim_submit(&sim, "a.service", SERVICE "MachineOf=a.timer\n",
+                                   JOB_STATE_LAUNCHED);
+                until_ms(30000);
+                fake_machine_unit_start(sim.machines[0].fake, "a.service");
+                until_ms(31000);
+                (i & 2 ? leave : drain)();
+                end_with(i & 1 ? "0.0.1." : "0.1.");
+        }
+}
+END_TEST
+
 START_TEST(test_timer_says_what_it_waits_for) {
         begin_until_ms(101000);
         leave();
@@ -399,6 +415,7 @@ int main(void) {
         const TTest *const tests[] = { test_timer_fires_once,
                                        test_timer_due_while_handed_over,
                                        test_run_of_a_plain_timer_outlasts_a_move,
+                                       test_run_by_hand_outlasts_a_move,
                                        test_timer_says_what_it_waits_for,
                                        test_timed_out_run_is_not_repeated,
                                        test_timer_runs_on_if_its_successor_fails,
