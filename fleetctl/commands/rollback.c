@@ -173,12 +173,29 @@ static const char *remedy(const Intent *intent) {
         return intent->needs_exact ? "add --exact" : "apply the earlier folder with --prune";
 }
 
+/* Returns the socket of the set that the unit has gained since the release, if it stays; or NULL. */
+static const char *find_later_socket(const Intent *intent, const Change *change) {
+        const Unit *socket = change->activator;
+
+        if (!socket || !intent->needs_exact || !streq_optional(socket->set, change->current->set) ||
+            change->kind != CHANGE_CONTENT || change->difference != UNIT_CHANGE_RESTART ||
+            !streq(strrchr(socket->name, '.'), ".socket") ||
+            folder_find(&intent->folder, socket->name))
+                return NULL;
+        return socket->name;
+}
+
 /* Refuses a rollback that would stop a running unit whose earlier version then could not start. */
 static int check_starts(Client *client, Intent *intent, Diag *diag) {
         forecast_placement(client, intent);
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
-                const char *lost;
+                const char *socket = find_later_socket(intent, change), *lost;
 
+                if (socket)
+                        return diag_set(
+                                diag, -EADDRINUSE,
+                                "the earlier version of %s ran without %s, which would keep its address: %s",
+                                change->name, socket, remedy(intent));
                 if (change->kind != CHANGE_CONTENT || !health_is_up(change->health))
                         continue;
                 if (change->why_unplaced)

@@ -18,6 +18,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/plan/data/data.h"
 #include "fleetctl/predict/predict.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/activation.h"
@@ -417,6 +418,25 @@ static void resume_swaps(Changes *changes) {
         }
 }
 
+/* A service that loses its socket has to bind the address itself. The engine sees no clash there, since
+ * it takes the service's Port= for the socket's. */
+static void swap_sockets(Changes *changes) {
+        FOREACH_IN_ARRAY (const Change, old, changes->items, changes->n_items) {
+                _cleanup_(freep) char *name = NULL;
+
+                if (old->kind != CHANGE_PRUNE || !old->current->options ||
+                    unit_desired(old->current) != JOB_STATE_LAUNCHED ||
+                    found_is_global(old->current) || !streq(strrchr(old->name, '.'), ".socket"))
+                        continue;
+                must(unit_activates(old->current->options, old->name, &name));
+                FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                        if (name && quadlet_is_same_service(name, change->name) &&
+                            change->kind == CHANGE_CONTENT && !change->why_unplaced &&
+                            !change->is_global && change->desired == JOB_STATE_LAUNCHED)
+                                xstrlist_add_once(&change->predecessors, old->name);
+        }
+}
+
 void forecast_placement(Client *client, Intent *intent) {
         Changes *changes = &intent->changes;
         bool is_needed = false, needs_podman = false;
@@ -431,6 +451,7 @@ void forecast_placement(Client *client, Intent *intent) {
         r = data_find_renames(client, intent, &diag);
         if (r == 0 && (is_needed || needs_podman))
                 r = predict(client, intent, needs_podman, &diag);
+        swap_sockets(changes);
         data_order_renames(changes);
         data_add_notes(intent);
         if (r == 0)

@@ -275,6 +275,28 @@ class ActivatedUnits(UpdateTest):
         self.assertEqual(self.ask(9001), [1])
         self.assertNotIn(":8001", self.desk.exec("ss", "-ltn").ok())
 
+    def test_a_service_takes_over_the_port_of_its_socket(self):
+        is_free = "ss -ltn | grep -q :8001 && exit 1"
+        plain = {"fleet.set": "swap\n", "api.service": server(2, is_free)}
+        behind = {**plain, "api.service": server(1), "api.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"}
+
+        def assert_socket_works():
+            self.desk.exec("bash", "-c", ": </dev/tcp/127.0.0.1/8001").ok()
+            self.assert_alive([("api", 1)], timeout_s=10)
+
+        self.apply(plain)
+        self.apply(behind)
+        self.apply({**plain, "api.service": server(3, EXITS_1_SOON)}, "--prune", "--healthy-for=2", code=1)
+        assert_socket_works()
+        self.assertIn("without api.socket, which would keep its address: add --exact", self.fleetctl("rollback", "--set=swap", "--release=1", code=1))
+        self.fleetctl("rollback", "--set=swap", "--release=1", "--exact")
+        self.assert_alive([("api", 2)])
+        self.apply(behind)
+        assert_socket_works()
+        self.apply(plain, "--prune")
+        self.assert_alive([("api", 2)])
+        self.assertEqual(["api.service"], list(self.cluster.units()))
+
     @staticmethod
     def backup(version, description="Backup", kind="oneshot"):
         """The timer fires once. A run lasts until the mark "finish"."""
