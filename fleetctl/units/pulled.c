@@ -21,6 +21,7 @@ typedef struct Neighbour {
         const Unit *unit;
         StrList names;     /* its own, and its aliases */
         StrList pulls;     /* by its [Unit] section */
+        StrList needs;     /* the units with which systemd stops it */
         StrList pulled_by; /* by its [Install] section */
 } Neighbour;
 
@@ -37,6 +38,7 @@ static void search_done(Search *search) {
         FOREACH_IN_ARRAY (Neighbour, neighbour, search->neighbours, search->n_neighbours) {
                 strlist_done(&neighbour->names);
                 strlist_done(&neighbour->pulls);
+                strlist_done(&neighbour->needs);
                 strlist_done(&neighbour->pulled_by);
         }
         free(search->neighbours);
@@ -53,6 +55,8 @@ static void add_neighbour(Search *search, const Unit *unit) {
         xstrlist_add(&added.names, unit->name);
         must(unit_read_words(unit->options, "Install", "Alias", unit->name, &added.names));
         check_oom(quadlet_named(unit->options, unit->name, &added.pulls));
+        must(strlist_copy(&added.pulls, &added.needs));
+        must(unit_read_named(unit->options, DIRECTIVE_STOPS_WITH, unit->name, &added.needs));
         FOREACH_DIRECTIVE (directive, DIRECTIVE_PULLS) {
                 if (directive->effects & DIRECTIVE_UPHOLDS)
                         continue;
@@ -79,7 +83,8 @@ static bool pulls_in(const Neighbour *user, const Neighbour *used) {
                (is_named(used, &user->pulls) || is_named(user, &used->pulled_by));
 }
 
-static void note_launched(Search *search, const Unit *launched, const char *stopped) {
+static void note_launched(Search *search, const Unit *launched, const char *stopped,
+                          bool goes_down) {
         xstrlist_add_once(&search->pulled, stopped);
         if (launched->machine_id && !streq_optional(launched->current_state, "launched"))
                 xstrlist_add_once(&search->starting, launched->name);
@@ -87,6 +92,10 @@ static void note_launched(Search *search, const Unit *launched, const char *stop
         if (unit_runs_once(launched->options) || strlist_has(&search->warned, launched->name))
                 return;
         xstrlist_add(&search->warned, launched->name);
+        if (goes_down)
+                cli_warn(
+                        "%s goes down with %s, and does not return with it. Afterwards run: fleetctl start %s",
+                        launched->name, stopped, launched->name);
         cli_warn(
                 "%s stays launched, and starts %s again after a restart, a move or a boot. To prevent that, run: fleetctl stop %s %s",
                 launched->name, stopped, launched->name, stopped);
@@ -96,19 +105,23 @@ static void note_launched(Search *search, const Unit *launched, const char *stop
 static void find_launched(Search *search, size_t i_stopped) {
         _cleanup_(freep) size_t *queue = xcalloc(search->n_neighbours, sizeof(*queue));
         _cleanup_(freep) bool *is_seen = xcalloc(search->n_neighbours, sizeof(*is_seen));
+        _cleanup_(freep) bool *goes_down = xcalloc(search->n_neighbours, sizeof(*goes_down));
         const Neighbour *all = search->neighbours;
         size_t n_queued = 0;
 
         queue[n_queued++] = i_stopped;
-        is_seen[i_stopped] = true;
+        is_seen[i_stopped] = goes_down[i_stopped] = true;
         for (size_t next = 0; next < n_queued; next++)
                 for (size_t i = 0; i < search->n_neighbours; i++) {
                         if (is_seen[i] || !pulls_in(&all[i], &all[queue[next]]))
                                 continue;
                         queue[n_queued++] = i;
                         is_seen[i] = true;
+                        goes_down[i] = goes_down[queue[next]] &&
+                                       is_named(&all[queue[next]], &all[i].needs);
                         if (streq_optional(all[i].unit->desired_state, "launched"))
-                                note_launched(search, all[i].unit, all[i_stopped].unit->name);
+                                note_launched(search, all[i].unit, all[i_stopped].unit->name,
+                                              goes_down[i]);
                 }
 }
 

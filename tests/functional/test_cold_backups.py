@@ -284,6 +284,7 @@ class ThatNeedsTheDatabase(BackupTest):
         self.assertEqual(0, deployment.wait(), deployment.said())
         self.assert_alive([("app", 2), ("db", 2)])
         self.assertEqual([1, 2], self.runs_of("app"))
+        self.assertIn("app.service goes down with db.service, and does not return", self.fleetctl("stop", "db"))
 
     def test_a_run_that_waits_for_a_broken_database_holds_up_no_revert(self):
         self.put_on_machine("backup.service", job(1, BACKS_UP, unit=["Requires=db.service"]))

@@ -275,6 +275,14 @@ class ActivatedUnits(UpdateTest):
         self.assertEqual(self.ask(9001), [1])
         self.assertNotIn(":8001", self.desk.exec("ss", "-ltn").ok())
 
+    def test_a_deployment_warns_only_of_an_idle_service_behind_a_socket(self):
+        self.apply({"fleet.set": "site\nV=1\nDeploy=V\n", "api.service": server(1, service=["Environment=TAG={{V}}"]),
+                    "api.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"})
+        self.assertIn("nothing tries", self.fleetctl("deploy", "--set=site", "V=2"))
+        self.desk.exec("bash", "-c", ": </dev/tcp/127.0.0.1/8001").ok()
+        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/api.service")["active"] == "active", what="the service is reported")
+        self.assertNotIn("nothing tries", self.fleetctl("deploy", "--set=site", "V=3"))
+
     def test_a_service_takes_over_the_port_of_its_socket(self):
         is_free = "ss -ltn | grep -q :8001 && exit 1"
         plain = {"fleet.set": "swap\n", "api.service": server(2, is_free)}
