@@ -134,6 +134,26 @@ static void print_awaited(const Run *run, const Page *states) {
                         (void)fprintf(stderr, "Waiting for %s to serve\n", step->change->name);
 }
 
+/* A socket follows its service to another machine, and may fail there. */
+static int await_activator(Run *run, Step *step, Diag *diag) {
+        const Change *change = step->change;
+        const Unit *activator = change->activator;
+        int r;
+
+        if (step->state != STEP_DONE || !change->may_move || change->is_global ||
+            change->workload != WORKLOAD_ON_DEMAND || !activator ||
+            unit_desired(activator) != JOB_STATE_LAUNCHED ||
+            rollout_find_step(&run->rollout, activator->name))
+                return 0;
+        r = wait_for_units(run->cli->client,
+                           &(WaitSpec){ "launched", "launched", change->options.timeout_ms },
+                           &(Unit){ activator->name }, 1, diag);
+        if (r != WAIT_E_UNITS)
+                return r;
+        fail(run, step, &(Standing){ .why = "the unit that starts it has failed" });
+        return 0;
+}
+
 int run_await_serving(Run *run, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         const uint64_t began_us = env_system_us();
@@ -141,9 +161,14 @@ int run_await_serving(Run *run, Diag *diag) {
 
         if (!run->rollout.policy->source || run->rollout.is_stopped)
                 return 0;
-        FOREACH_STEP (step, &run->rollout)
+        FOREACH_STEP (step, &run->rollout) {
+                const int r = await_activator(run, step, diag);
+
+                if (r < 0)
+                        return r;
                 if (is_awaited(step))
                         name_add_family(step->change->name, &prefixes);
+        }
 
         for (unsigned pause_ms = POLL_MIN_MS; prefixes.n_items > 0;
              pause_ms = MIN(2 * pause_ms, POLL_MAX_MS)) {
