@@ -23,6 +23,9 @@ int start_check(const Unit *unit, const UnitState *state, Diag *diag) {
         verdict = unit_state_health(state, EXPECT_START);
         if (health_is_up(verdict.health) || is_job)
                 return 0;
+        /* Its start is queued behind another unit's, as a container's behind that of its pod. */
+        if (verdict.health == HEALTH_ENDED && streq_optional(unit->current_state, "loaded"))
+                return diag_set(diag, -EAGAIN, "it has yet to start");
         /* The list gives the reason of a wait, as for an image, like that of a failure. */
         is_down = streq_optional(state->active, "failed") ||
                   streq_optional(state->sub, "auto-restart") || verdict.health == HEALTH_ENDED ||
