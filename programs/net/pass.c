@@ -163,12 +163,13 @@ static void prepare(Pass *pass) {
  * cannot run in this service's sandbox, and is slow. A restart of nftables.service flushes twice, so
  * the runs take turns; the slash keeps flock from creating a file. */
 static void restore_podman(void) {
+        static const char lock[] = SPAN_DIRECTORY "/";
         Diag diag = { 0 };
 
         if (net_has_program("podman") &&
             net_run((const char *[]){ "systemd-run", "--quiet", "--collect", "--no-block",
                                       "--description=fleet: restores podman's rules in nftables",
-                                      "flock", SPAN_DIRECTORY "/", FLEET_QUADLET, "reload", NULL },
+                                      "flock", lock, FLEET_QUADLET, "reload", NULL },
                     NULL, NULL, &diag) < 0)
                 log_line(LOG_ERR,
                          "Published ports are closed until 'podman network reload --all': %s",

@@ -48,10 +48,10 @@ class Health(ClusterTest):
     def reason(self, unit):
         return (self.cluster.record(f"state/{self.machine.id}/{unit}") or {}).get("why", "")
 
-    def apply(self, files):
+    def apply(self, files, *flags):
         for name, text in files.items():
             self.put(f"root/site/{name}", text)
-        return self.machine.fleetctl("apply", "/root/site", timeout_s=120)
+        return self.machine.fleetctl("apply", *flags, "/root/site", timeout_s=120)
 
     def is_announced(self, unit):
         return self.cluster.record(f"endpoint/{unit.split('.')[0]}/{self.machine.id}/{unit}") is not None
@@ -305,8 +305,11 @@ class Health(ClusterTest):
         done = self.apply({"lo.socket": f"[Socket]\n{port}", "lo@.service": service("/bin/true"),
                            "web.service": web(address="::1"),
                            "six.socket": "[Socket]\nListenStream=8095\nBindIPv6Only=ipv6-only\n[X-Fleet]\nPort=8095\n", "six.service": service(),
-                           "both.socket": "[Socket]\nListenStream=8096\nBindIPv6Only=both\n[X-Fleet]\nPort=8096\n", "both.service": service()})
-        self.assertEqual(done.rc, 0, str(done))
+                           "both.socket": "[Socket]\nListenStream=8096\nBindIPv6Only=both\n[X-Fleet]\nPort=8096\n", "both.service": service()},
+                          "--block-attempts=20")
+        self.assertEqual(done.rc, 1, str(done))
+        self.assertIn("lo.socket does not serve", done.err)
+        self.machine.exec("sh", "-c", "rm /root/site/lo* /root/site/six.*").ok()
         self.cluster.start({"box.service": service(service_lines=["PrivateNetwork=yes"], fleet_lines=["Port=8094"])}).ok()
         self.assertRegex(done.err, "loopback address out of ListenStream=")
         self.assertTrue(self.is_announced("both.socket"))
