@@ -317,7 +317,7 @@ START_TEST(test_a_success_ends_the_back_off) {
         ck_assert(is_active(&sim, "app.service"));
         ck_assert(!is_active(&sim, "sidekick.service"));
         fake_machine_refuse_reloads(fake, false);
-        rig_run_ms(&sim.rig, 2000);
+        rig_run_ms(&sim.rig, 11 * 1000); /* the first pause of a due unit */
         ck_assert(is_active(&sim, "sidekick.service"));
         sim_done(&sim);
 }
