@@ -122,7 +122,7 @@ START_TEST(test_suggestions_do_no_harm) {
                                        "secrets-key verify why status journal ssh exec run "
                                        "events top ui doctor backup undrain invite set-role "
                                        "create-token login whoami use-cluster "
-                                       "data import lock fd-forward version help ";
+                                       "data import lock network fd-forward version help ";
         static const char *const words[] = { "reload", "edit",   "show",   "upload",
                                              "spot",   "remote", "log-out" };
 
@@ -154,7 +154,7 @@ END_TEST
 
 /* Every row is complete: the command can be found, has help, and reports too few arguments. */
 START_TEST(test_rows_are_complete) {
-        ck_assert_uint_eq(n_commands, 61);
+        ck_assert_uint_eq(n_commands, 62);
         for (size_t i = 0; i < n_commands; i++) {
                 const Command *command = commands[i];
 
