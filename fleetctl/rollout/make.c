@@ -168,6 +168,11 @@ static Reach reach_of(const Step *step, const RolloutPolicy *policy) {
         if (!policy->is_update || policy->no_block ||
             unit_desired(step->change->current) == JOB_STATE_INACTIVE)
                 return REACH_NONE;
+        /* The goal is a stop, which stands with all that systemd stops along. */
+        if (unit_desired(step->change->current) == JOB_STATE_LAUNCHED &&
+            step->change->desired != JOB_STATE_LAUNCHED &&
+            step->change->workload != WORKLOAD_ON_DEMAND)
+                return REACH_NONE;
         if (takes_turns(step))
                 return REACH_TURNS;
         /* A job's run restarts nothing, but its stop or restart does. */
