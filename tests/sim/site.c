@@ -75,7 +75,7 @@ static void on_process(const char *name, FakeEvent event, unsigned program, void
 
         site_trace(site, "  machine %zu: %s (program %u) %s", copy.machine, name, program,
                    site_event_words[event]);
-        if (program == 0 || strstr(name, "-pod"))
+        if (program == 0 || copy.service >= SITE_SERVICES_MAX || strstr(name, "-pod"))
                 return;
 
         process = &site->processes[copy.service][copy.replica][copy.machine];

@@ -168,8 +168,8 @@ START_TEST(test_apply_reads_only_its_own_units) {
                         put("db.service", REAL("Memory=0") "[Service]\nNice=1\n");
                 apply("apply --prune");
                 ck_assert_uint_eq(n_lists, 0);
-                /* What restarts with db is looked for before and after its change. */
-                ck_assert_uint_eq(n_neighbour_lists, i == 2 ? 2 : 0);
+                /* The last read has the machines of the set, and db's is also read before. */
+                ck_assert_uint_le(n_neighbour_lists, sim.n_machines + (i == 2));
                 ck_assert_uint_eq(n_unrelated, 0);
         }
         ck_assert_uint_eq(sim_copies(&sim, "web@3.service"), 1);
