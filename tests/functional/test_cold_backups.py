@@ -400,7 +400,7 @@ class OfAJobByOtherWays(BackupTest):
 
     @trixie
     def test_through_a_target_an_alias_and_a_chain_of_the_machines_units(self):
-        self.put_on_machine("db.service", server(0))
+        self.put_on_machine("db.service", server(0).replace("%N", "db"))  # else it has the name by which systemd happens to load it
         alias = self.desk.root / "run/systemd/system/sql.service"
         alias.symlink_to("db.service")
         self.addCleanup(alias.unlink)

@@ -14,7 +14,9 @@ from harness import LAB, TTL_S, ClusterTest, needs_etcd
 
 # What the documentation has people run on their own host, which the tests do elsewhere or must not do here.
 ON_THE_HOST = {
-    "sudo semodule -i /usr/share/selinux/packages/fleet.cil", "sudo restorecon -R /usr/lib/fleet",
+    "sudo semodule -i /usr/share/selinux/packages/fleet.cil", "sudo restorecon -R -i /usr/lib/fleet /usr/lib/podman",
+    "ufw allow fleet-network; ufw allow in on fleet+; ufw route allow in on fleet+; ufw route allow out on fleet+",
+    "firewall-cmd --permanent --add-service=fleet-network; firewall-cmd --reload; podman network reload --all",
     "sudo scripts/demo",
     "sudo scripts/test",
     "sudo scripts/test all",

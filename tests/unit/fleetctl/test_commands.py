@@ -4,6 +4,7 @@ stderr and exit code byte for byte."""
 
 import functools
 import hashlib
+import itertools
 import json
 import os
 import pty
@@ -659,7 +660,9 @@ class Rollout(CommandTest):
         self.check("start --replace db web@{1..4}", out="".join(
             "Unit %s.service launched on %s\n" % (name, M1) for name in ("db", "web@1", "web@2", "web@3", "web@4")))
         self.assertEqual(self.asked(), ["db web@1", "web@2", "web@3", "web@4"])
-        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "POST"], ["/fleet/v1/units", "/fleet/v1/wait"] * 4)
+        # The first wait may end when db has passed, and be followed by one for web@1.
+        posts = itertools.groupby(path for method, path, _ in self.cluster.requests if method == "POST")
+        self.assertEqual([path for path, _ in posts], ["/fleet/v1/units", "/fleet/v1/wait"] * 4)
 
     def test_rollout_parallel(self):
         self.put("")
