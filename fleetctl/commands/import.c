@@ -90,24 +90,53 @@ static int refuse_replacing(void) {
                 "An import replaces no secret. Change each with 'fleetctl secret set NAME', or repeat with --keep-secrets if the cluster's values are right.\nIf they are another project's, import into a folder of another name.");
 }
 
-/* Fails if store_secrets() would, because of a value that the cluster has. Stores nothing. */
+/* Does the cluster have a secret of this name with this value? Stores nothing. */
+static bool is_stored(Client *client, const SecretList *list, const char *name, const Buf *value) {
+        _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
+
+        return secret_list_find(list, name) &&
+               secrets_create(client, name, value, &entry, &(Diag){ 0 }) == 0;
+}
+
+/* An import with --var-file beside another of the same project, as for staging, is meant to have
+ * passwords of its own. Their secrets' names differ only before the first dot. */
+static bool refuse_if_shared(Client *client, const SecretList *list, const ComposeItem *secret) {
+        FOREACH_IN_ARRAY (const SecretEntry, other, list->items, list->n_items) {
+                if (!strchr(other->name, '.') ||
+                    !streq_optional(strchr(other->name, '.'), strchr(secret->name, '.')) ||
+                    !is_stored(client, list, other->name, &secret->content))
+                        continue;
+                (void)cli_fail(
+                        "%s: %s would get the value of %s: take one of its own from --var-file, or to share it, run 'fleetctl secret set %s' first",
+                        secret->origin, secret->name, other->name, secret->name);
+                return true;
+        }
+        return false;
+}
+
+/* Fails if store_secrets() would, or should not, because of the cluster's values. Stores nothing. */
 static int check_stored_secrets(const Cli *cli, const ComposeResult *result) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
-        bool differs = false;
+        bool differs = false, is_shared = false;
 
         if (result->n_secrets > 0)
                 (void)secrets_list(cli->client, &list, &(Diag){ 0 });
         FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
                 _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
 
-                if (!secret_list_find(&list, secret->name) ||
-                    secrets_create(cli->client, secret->name, &secret->content, &entry,
-                                   &(Diag){ 0 }) != -EEXIST)
-                        continue;
-                print_kept(secret);
-                differs = true;
+                if (!secret_list_find(&list, secret->name)) {
+                        is_shared |= cli->options.var_files.n_items > 0 &&
+                                     refuse_if_shared(cli->client, &list, secret);
+                } else if (!cli->options.keeps_secrets &&
+                           secrets_create(cli->client, secret->name, &secret->content, &entry,
+                                          &(Diag){ 0 }) == -EEXIST) {
+                        print_kept(secret);
+                        differs = true;
+                }
         }
-        return differs ? refuse_replacing() : EXIT_OK;
+        if (differs)
+                return refuse_replacing();
+        return is_shared ? EXIT_FAILED : EXIT_OK;
 }
 
 /* A database keeps the password that it was created with, so an existing secret is never replaced. */
@@ -136,14 +165,6 @@ static int store_secrets(const Cli *cli, const ComposeResult *result) {
         return code == EXIT_OK ? EXIT_OK : refuse_replacing();
 }
 
-/* Does the cluster have this secret, with the same value? Stores nothing. */
-static bool is_stored(Client *client, const SecretList *list, const ComposeItem *secret) {
-        _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
-
-        return secret_list_find(list, secret->name) &&
-               secrets_create(client, secret->name, &secret->content, &entry, &(Diag){ 0 }) == 0;
-}
-
 /* No password is sent to a cluster that does not run this project. */
 static bool runs_project(Cli *cli, const char *project, const ComposeResult *result) {
         _cleanup_(page_done) Page page = { 0 };
@@ -165,35 +186,13 @@ static int compare_secrets(Cli *cli, const ComposeRequest *request, const Compos
                         continue;
                 if (n_compared++ == 0 && runs_project(cli, request->project, result))
                         (void)secrets_list(cli->client, &list, &(Diag){ 0 });
-                if (!is_stored(cli->client, &list, secret))
+                if (!is_stored(cli->client, &list, secret->name, &secret->content))
                         return cli_fail(
                                 "The cluster may have older values of the secrets, such as %s: repeat with --store-secrets to compare them, or with --keep-secrets to leave them as they are.",
                                 secret->name);
         }
         *ret_are_stored = n_compared == result->n_secrets;
         return EXIT_OK;
-}
-
-/* A second import with --var-file is meant to have passwords of its own, as for staging. */
-static void warn_of_common_secrets(ComposeRequest request, const ComposeResult *result) {
-        _cleanup_(compose_result_done) ComposeResult usual = { 0 };
-        Options options = *request.options;
-
-        if (options.var_files.n_items == 0 || result->n_secrets == 0)
-                return;
-        options.var_files = options.vars = (StrList){ 0 };
-        request.options = &options;
-        compose_translate(&request, &usual);
-        FOREACH_IN_ARRAY (const ComposeItem, secret, result->secrets, result->n_secrets) {
-                const ComposeItem *other = compose_item_find(usual.secrets, usual.n_secrets,
-                                                             secret->name);
-
-                if (other && other->content.n_bytes == secret->content.n_bytes &&
-                    memcmp(other->content.data, secret->content.data, other->content.n_bytes) == 0)
-                        cli_warn(
-                                "%s: %s has the same value as without --var-file: for one of its own, take it from a variable of that file",
-                                secret->origin, secret->name);
-        }
 }
 
 static void print_names(const char *label, const StrList *names) {
@@ -294,10 +293,10 @@ static void check_machine_choice(const char *folder, StrList *ret_faults) {
 /* Returns the exit code. Sets `ret_are_stored` if it finds all secrets in the cluster. */
 static int check_secrets(Cli *cli, const ComposeRequest *request, const ComposeResult *result,
                          bool *ret_are_stored) {
-        if (cli->options.keeps_secrets)
-                return EXIT_OK;
-        return cli->options.stores_secrets ? check_stored_secrets(cli, result)
-                                           : compare_secrets(cli, request, result, ret_are_stored);
+        if (cli->options.stores_secrets)
+                return check_stored_secrets(cli, result);
+        return cli->options.keeps_secrets ? EXIT_OK
+                                          : compare_secrets(cli, request, result, ret_are_stored);
 }
 
 /* Says what was written, and stores the secrets. Returns the exit code. */
@@ -305,7 +304,6 @@ static int finish(Cli *cli, const ComposeRequest *request, const char *folder,
                   const ComposeResult *result, bool are_stored) {
         for (size_t i = 0; i < result->notes.n_items; i++)
                 cli_warn("%s", result->notes.items[i]);
-        warn_of_common_secrets(*request, result);
         text_print_line(stdout, "Wrote %zu files to %s, as the set %s.", result->n_files,
                         label_folder(folder), request->project);
         print_clear_text(result);

@@ -590,10 +590,15 @@ class Spreading(ImportTest):
         self.file(".env", "PASSWORD=battery-staple-9\n")
         self.file("staging.env", "PASSWORD=correct-horse-7\n")
         services = {"db": {**self.DB, "env_file": ".env"}, "web": {"scale": 2, "environment": ["TOKEN=the-same-everywhere"], "depends_on": ["db"]}}
-        self.assertNotIn("same value", self.spread("--spread --store-secrets", **services))
+        flags = "--spread --store-secrets --set=app-staging --var-file=staging.env"
+        self.spread("--spread --store-secrets", **services)
         self.say("apply app")
-        output = self.spread("--spread --store-secrets --set=app-staging --var-file=staging.env", folder="staging", **services)
-        self.assertEqual(re.findall(r"(\S+) has the same value", output), ["app-staging.web.token"])
+        output = self.spread(flags, folder="staging", code=1, **services)
+        self.assertEqual(re.findall(r"(\S+) would get the value of (\S+):", output), [("app-staging.web.token", "app.web.token")])
+        self.assertNotIn("app-staging.password", self.secrets())
+        self.file("token", "the-same-everywhere")
+        self.say("secret set app-staging.web.token token")
+        self.spread(flags, folder="staging", **services)
         self.assertEqual(self.secrets()["app-staging.password"], ["correct-horse-7"])
         self.assertEqual(self.run_raw("plan", "staging").stderr, "")
 
