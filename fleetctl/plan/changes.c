@@ -402,6 +402,47 @@ static void walk(Comparison *comparison, const Folder *folder) {
         }
 }
 
+static bool is_replaced_on_demand(const Change *change) {
+        return change->workload == WORKLOAD_ON_DEMAND &&
+               change->former_workload == WORKLOAD_ON_DEMAND && change->kind == CHANGE_CONTENT &&
+               change->difference == UNIT_CHANGE_RESTART;
+}
+
+/* Does its socket listen on all its machines, and stay? A path's service may act on what it finds. */
+static bool has_open_socket(const Changes *changes, const Change *change) {
+        const Unit *socket = change->activator;
+        const Change *own;
+        const UnitState *states;
+        size_t n_states;
+
+        if (!socket || !streq(strrchr(socket->name, '.'), ".socket"))
+                return false;
+        states = states_of_unit(changes->states, socket->name, &n_states);
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states)
+                if (!streq_optional(state->active, "active"))
+                        return false;
+        own = changes_search(changes, socket->name);
+        return n_states > 0 &&
+               (!own || (own->kind != CHANGE_PRUNE && own->desired == JOB_STATE_LAUNCHED));
+}
+
+/* If all copies of a socket's service are idle, one is started, or a broken version would pass. */
+static void try_idle_services(const Changes *changes) {
+        _cleanup_(strlist_done) StrList tried = { 0 };
+
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (is_replaced_on_demand(change) &&
+                    (change->health != HEALTH_IDLE || change->presence == PRESENCE_EXCLUDED))
+                        xstrlist_add_once(&tried, service_name(change->name).text);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (is_replaced_on_demand(change) &&
+                    !strlist_has(&tried, service_name(change->name).text) &&
+                    has_open_socket(changes, change)) {
+                        change->is_tried = true;
+                        xstrlist_add(&tried, service_name(change->name).text);
+                }
+}
+
 int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
                  Changes *ret_changes, StrList *ret_faults) {
         Comparison comparison = {
@@ -425,6 +466,7 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
                         find_repeated_job(ret_changes, change);
         for (size_t i = 0; i < ret_changes->n_items; i++)
                 split_restart(ret_changes, i, cluster);
+        try_idle_services(ret_changes);
         check_prune(&comparison);
         wait_for_find_circle(folder, cluster, ret_changes, ret_faults);
         for (size_t i = 0; comparison.n_pruned > 0 && i < folder->n_units; i++)

@@ -568,9 +568,9 @@ static void warn_if_untried(Intent *intent) {
                 runs_service |= change->workload == WORKLOAD_SERVICE &&
                                 change->desired == JOB_STATE_LAUNCHED;
                 runs_job |= change->workload == WORKLOAD_JOB;
-                /* The service of a socket is tried unless it is idle. */
                 if (change->workload == WORKLOAD_ON_DEMAND &&
-                    (change->health != HEALTH_IDLE || change->presence == PRESENCE_EXCLUDED))
+                    (change->is_tried || change->health != HEALTH_IDLE ||
+                     change->presence == PRESENCE_EXCLUDED))
                         return;
         }
         if (has_services ? !runs_service : !runs_job)

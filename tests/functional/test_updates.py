@@ -275,13 +275,22 @@ class ActivatedUnits(UpdateTest):
         self.assertEqual(self.ask(9001), [1])
         self.assertNotIn(":8001", self.desk.exec("ss", "-ltn").ok())
 
-    def test_a_deployment_warns_only_of_an_idle_service_behind_a_socket(self):
-        self.apply({"fleet.set": "site\nV=1\nDeploy=V\n", "api.service": server(1, service=["Environment=TAG={{V}}"]),
-                    "api.socket": "[Socket]\nListenStream=127.0.0.1:8001\n"})
+    def test_apply_tries_a_version_on_one_instance_if_all_are_idle(self):
+        self.deploy(self.api(1, n=2))
+        self.apply(self.api(2, EXITS_1_SOON, n=2), code=1)
+        self.assertEqual(self.started_with(2), ["api@1"])
+        self.assertEqual(self.ask(8001, 8002), [1, 1])
+
+    def test_a_deployment_tries_an_idle_service_unless_its_socket_is_stopped(self):
+        self.apply({"fleet.set": "site\nV=1\nDeploy=V\n", "api.socket": "[Socket]\nListenStream=127.0.0.1:8001\n",
+                    "api.service": server(0, "test $$VERSION != 3 || exit 1", service=["Environment=VERSION={{V}}"])})
+        self.fleetctl("stop", "api.socket")
         self.assertIn("nothing tries", self.fleetctl("deploy", "--set=site", "V=2"))
-        self.desk.exec("bash", "-c", ": </dev/tcp/127.0.0.1/8001").ok()
-        wait_for(lambda: self.cluster.record(f"state/{self.desk.id}/api.service")["active"] == "active", what="the service is reported")
-        self.assertNotIn("nothing tries", self.fleetctl("deploy", "--set=site", "V=3"))
+        self.assertEqual(self.starts(), [])
+        self.fleetctl("start", "api.socket")
+        self.fleetctl("deploy", "--set=site", "V=3", code=1)
+        self.assert_alive([("api", 2)])
+        self.desk.exec("systemctl", "is-active", "api.socket").ok()
 
     def test_a_service_takes_over_the_port_of_its_socket(self):
         is_free = "ss -ltn | grep -q :8001 && exit 1"
