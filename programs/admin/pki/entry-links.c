@@ -49,6 +49,18 @@ static int add_applicant(ClearText *cluster, const Applicant *applicant, const P
                                                  entry);
 }
 
+/* A machine that announces no address knows no tunnels either. */
+static int admit_older(Diag *diag) {
+        _cleanup_(network_view_done) NetworkView view = { 0 };
+        const int r = local_get("network", &network_view_schema, &view, 0, diag);
+
+        if (r < 0 || !network_is_on(&view.network))
+                return r;
+        return diag_set(
+                diag, -EKEYREJECTED,
+                "the cluster encrypts the traffic between its machines, which this one cannot: upgrade its fleet first");
+}
+
 int entry_links_admit(const Applicant *applicant, const PkiMessage *request, const char *seen,
                       Diag *diag) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
@@ -59,9 +71,10 @@ int entry_links_admit(const Applicant *applicant, const PkiMessage *request, con
         Diag where = { 0 };
         int r;
 
-        if (applicant->kind != PKI_MACHINE || !applicant->has_token ||
-            !pki_message_get(request, "announces"))
+        if (applicant->kind != PKI_MACHINE || !applicant->has_token)
                 return 0;
+        if (!pki_message_get(request, "announces"))
+                return admit_older(diag);
         r = read_entry(&entry, diag);
         if (r < 0 || !entry.options ||
             !streq_optional(entry.desired_state, job_state_to_string(JOB_STATE_LAUNCHED)) ||

@@ -82,7 +82,8 @@ void guesses_count(Guesses *guesses, const Source *source, uint64_t now_us);
 /* ---- entry-links.c: asks fleetd whether a joining machine would expose requests. It blocks. */
 
 /* `seen` is the address from which the request has come. Returns 0, -EKEYREJECTED with a message if the
- * entry would then send requests across the internet unencrypted, or another negative errno. */
+ * entry would then send requests across the internet unencrypted, or the machine is too old for a
+ * network that is on; or another negative errno. */
 [[nodiscard]] int entry_links_admit(const Applicant *applicant, const PkiMessage *request,
                                     const char *seen, Diag *diag);
 

@@ -39,6 +39,11 @@ class Daemon(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(json.dumps(reply).encode())
 
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(self.server.network).encode())
+
     def log_message(self, *args):
         pass
 
@@ -51,7 +56,7 @@ class Authority(unittest.TestCase):
     def setUp(self):
         self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.daemon = self.enterContext(socketserver.UnixStreamServer(str(self.top / "socket"), Daemon))
-        self.daemon.requests, self.daemon.refusal = [], None
+        self.daemon.requests, self.daemon.refusal, self.daemon.network = [], None, {"stage": "off", "machines": []}
         threading.Thread(target=self.daemon.serve_forever, args=(0.01,)).start()
         self.addCleanup(self.daemon.shutdown)
         self.init("store")
@@ -108,6 +113,11 @@ class Authority(unittest.TestCase):
         self.assertEqual((route, body["token"], body["name"]), ("redemptions", TOKEN_ID, MEMBER_ID))
         self.assertEqual(body["fingerprint"], hashlib.sha256(public).hexdigest())
         self.assertNotIn(SECRET, json.dumps(body) + (self.top / "log").read_text())
+
+    def test_machine_that_knows_no_tunnels_is_refused_while_the_network_is_on(self):
+        self.daemon.network = {"stage": "on", "range": "10.32.0.0/12", "since": 1, "machines": []}
+        self.assertRegex(self.join(), "^EKEYREJECTED: .* upgrade its fleet first")
+        self.assertFalse((self.top / "member/pki/machine.pem").exists())
 
     def test_person_gets_the_invitations_name_and_nothing_of_a_machine(self):
         (self.top / "store/authority/join.conf").write_text("a=b")
