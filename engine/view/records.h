@@ -42,7 +42,7 @@ typedef struct ClusterRequest {
         uint64_t restart;
         uint32_t healthy_ms;
         uint32_t update;
-        JobState desired : 8;
+        JobState desired;
         bool starts_once : 1;
         bool starts_first : 1;
         bool is_taken_back : 1;

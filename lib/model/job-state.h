@@ -5,9 +5,10 @@
  * for a unit, and what its machine has achieved. */
 
 #include <errno.h>
+#include <stdint.h>
 
 /* In the order in which a unit reaches them. */
-typedef enum JobState {
+typedef enum JobState : int8_t {
         JOB_STATE_INACTIVE, /* known to fleet, on no machine */
         JOB_STATE_LOADED,   /* on a machine, loaded into systemd, not started */
         JOB_STATE_LAUNCHED, /* was started */

@@ -44,14 +44,14 @@ typedef struct RegistryFollowPart {
 } RegistryFollowPart;
 
 /* Which of the watcher's keys a list reads. */
-typedef enum RegistryFollowScope {
+typedef enum RegistryFollowScope : uint8_t {
         FOLLOW_LISTS_ALL,
         FOLLOW_LISTS_SHORT,           /* all but the `is_long` keys, whose watches keep running */
         FOLLOW_LISTS_SHORT_AFTER_GAP, /* the same, but those watches restart after the list */
 } RegistryFollowScope;
 
 /* How far a watcher is; follow.c has the drawing. */
-typedef enum RegistryFollowState {
+typedef enum RegistryFollowState : uint8_t {
         FOLLOW_LISTING,
         FOLLOW_LIST_PAUSED,  /* the next page waits for the store's history to be checked */
         FOLLOW_WATCHING,     /* the list is complete, as in the states below */
@@ -60,7 +60,7 @@ typedef enum RegistryFollowState {
 } RegistryFollowState;
 
 /* Who writes the `is_noticed` keys; see registry_follow_mirror(). */
-typedef enum RegistryFollowWriter {
+typedef enum RegistryFollowWriter : uint8_t {
         FOLLOW_WRITER_SELF,
         FOLLOW_WRITER_OTHER,
         FOLLOW_WRITER_SUCCESSOR, /* this machine, after another one */
@@ -87,9 +87,9 @@ struct RegistryFollow {
                            registry_follow_stop() clears it */
         int64_t n_records;   /* number of records in all parts, counted from lists and events */
         uint32_t page_bytes; /* target size of each page after the first */
-        RegistryFollowState state : 8;
-        RegistryFollowWriter writer : 8;
-        RegistryFollowScope scope : 8; /* of the current or last list */
+        RegistryFollowState state;
+        RegistryFollowWriter writer;
+        RegistryFollowScope scope; /* of the current or last list */
 
         /* These are independent of each other, and of the state. */
         bool keeps;        /* set by registry_follow_keep() */

@@ -122,7 +122,7 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
         return relations->needs || relations->after || relations->before;
 }
 
-/* Why a unit is down, for clients of 2.4.0; a later machine derives it from DueRecord. */
+/* Why a unit is down, as the API shows it. The agent derives it from DueRecord. */
 typedef enum StopCause {
         STOP_CAUSE_UNKNOWN,
         STOP_CAUSE_NEED,     /* a unit of fleet that it needs has taken it down */
@@ -132,11 +132,6 @@ typedef enum StopCause {
         STOP_CAUSE_BLOCKED,  /* as after CONFLICT, but its return would stop a running service */
         _STOP_CAUSE_MAX,
 } StopCause;
-
-/* Is it known that the unit does not return by itself? */
-static inline bool stop_cause_lasts(StopCause cause) {
-        return cause == STOP_CAUSE_OUTSIDE || cause == STOP_CAUSE_BLOCKED;
-}
 
 /* The API's entity UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {

@@ -110,8 +110,9 @@ typedef struct FieldLink {
         Metadata *: FIELD_METADATA)
 /* clang-format on */
 
-/* Like MEMBER(), for an enum. */
-#define MEMBER_WORD(Type, member) offsetof(Type, member), 0, FIELD_WORD
+/* Like MEMBER(), for an enum without a type of its own. */
+#define MEMBER_WORD(Type, member) \
+        offsetof(Type, member), 0, _Generic(((Type *)0)->member, unsigned : FIELD_WORD)
 
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY

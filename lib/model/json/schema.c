@@ -169,9 +169,10 @@ static bool field_equals(const Field *field, const FieldLink *link, const void *
         case FIELD_NUMBER:
                 return *(const uint64_t *)x == *(const uint64_t *)y;
         case FIELD_NUMBER32:
-        case FIELD_STATE:
         case FIELD_WORD:
                 return *(const uint32_t *)x == *(const uint32_t *)y;
+        case FIELD_STATE:
+                return *(const JobState *)x == *(const JobState *)y;
         case FIELD_TEXT:
                 return streq_optional(*(const char *const *)x, *(const char *const *)y);
         case FIELD_HASH:
