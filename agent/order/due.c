@@ -261,7 +261,7 @@ static void due_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         }
 }
 
-/* For clients of 2.4.0. */
+/* The member "excluded" of a state: the units that are due because this one has stopped them. */
 static void list_excluded(const AgentUnit *unit) {
         _cleanup_(buf_done) Buf names = buf_make(EXCLUDED_MAX_BYTES);
 

@@ -46,7 +46,7 @@ typedef struct Command {
         char service[NAME_MAX + 1];
         bool has_terminal;
         int fds[_STREAM_MAX];     /* our ends, which do not block; a terminal has no errors */
-        int far_fds[_STREAM_MAX]; /* the other ends, which systemd opens anew for the command */
+        int far_fds[_STREAM_MAX]; /* the other ends, which systemd opens again for the command */
         pid_t starter;            /* the systemctl that waits for the service; 0 = none */
         int starter_fd;           /* ends when that does */
 } Command;

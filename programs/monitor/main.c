@@ -4,7 +4,7 @@
  * gives them their settings in the environment.
  *
  * The copy on duty runs doctor, and writes the record `monitor` in each round. The other one only
- * reads that, and takes over when it stops changing. Without the store, each goes on alone.
+ * reads that, and takes over when it stops changing. Without the store, each continues alone.
  *
  * A cluster keeps its unit files when the package is upgraded, so the settings must not change. */
 

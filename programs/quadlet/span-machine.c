@@ -236,7 +236,7 @@ void spans_leave(const StrList *used) {
 
 /* --- a start --- */
 
-/* A proxy may resolve its names at once. But a database needs none, so the start goes on in the end. */
+/* A proxy may resolve its names at once. But a database needs none, so the start proceeds at last. */
 static void await_names(const SpanMember *member) {
         char path[PATH_MAX];
 

@@ -167,7 +167,7 @@ static int give_up_trial(Session *self, uint64_t since_s, int error) {
 
         if (change(self, &(NetworkRecord){ NETWORK_OFF, since_s }) < 0)
                 cli_warn(
-                        "the trial goes on, and carries only pings; end it with: fleetctl network off");
+                        "the trial continues, and carries only pings; end it with: fleetctl network off");
         else if (self->view.network.stage == NETWORK_OFF)
                 (void)await_reports(self, SHOW_MS);
         self->diag = cause;

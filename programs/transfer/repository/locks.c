@@ -63,7 +63,7 @@ void locks_tidy(Job *job) {
                 remove_stale(&restic);
 }
 
-/* Holding. restic 0.14 goes on without a word when its renewals hang, while a prune elsewhere may
+/* Holding. restic 0.14 continues silently when its renewals hang, while a prune elsewhere may
  * remove its lock and then its uploads. */
 
 /* The time of this job's newest lock; 0 if none can be read. */
