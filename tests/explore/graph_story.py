@@ -136,6 +136,7 @@ class Story:
         self.versions = dict.fromkeys(self.graph.units, "0")  # in the folders
         self._numbers = map(str, itertools.count(1))
         self.unsound = set()  # sets whose last update has not succeeded
+        self.tags = {}  # of each set's last deployment that has succeeded
         self._is_odd = False  # the folder has a version that conflicts, or moves
         self.troubled_since = None  # when a start first failed, of the copies that are still missing
         self.accident = self.signal = None  # of the step
@@ -357,11 +358,14 @@ class Story:
         def is_current(copy, version):
             return version.split(".")[0] == versions[graph.unit_of[copy].name]
 
+        def has_failed_tag(copy):
+            return "deployable" in graph.unit_of[copy].words and not judge.last[copy].version.endswith("." + self.tags.get(set_name, "0"))
+
         copies = {copy for copy in graph.of_kind(*LASTING, "migration", "setup") if graph.unit_of[copy].set == set_name}
         # Of a copy that is down, the log does not tell the content.
         changed = {copy for copy in copies if not graph.is_socket(copy) and (
             graph.unit_of[copy].name in faults or copy not in judge.last or not is_current(copy, judge.last[copy].version)
-            or (set_name in self.unsound and not judge.runs(copy)))}
+            or (set_name in self.unsound and (not judge.runs(copy) or has_failed_tag(copy))))}
         changed |= {copy for copy in copies if "rebinds" in graph.unit_of[copy].words and (graph.unit_of[copy].name in faults or set_name in self.unsound)}
         leaving = {copy for name in away for copy in graph.copies(name)}
         goal = {copy for copy in copies - leaving if not graph.is_activated(copy)}
@@ -378,6 +382,8 @@ class Story:
                    and (copy in judge.launched or unit.kind == "migration" or graph.is_activated(copy))}
         judge.allow_command("deploy", {copy for copy in changed if not graph.is_activated(copy)}, changed)
         self._update(set_name, ["deploy", f"--set={graph.prefix}{set_name}", f"TAG={tag}"], lambda copy, version: version.endswith(f".{tag}"), changed)
+        if set_name not in self.unsound:
+            self.tags[set_name] = tag
 
     def _request(self, verb, name):
         copies = self.graph.requested(name)
