@@ -378,7 +378,9 @@ void step_take_former(Step *step, UnitFile *former, JobState desired) {
 static JobState former_desired(const Step *step) {
         const Change *change = step->change;
 
+        /* A content that has never had a machine would take the place that the pruned unit needs. */
         if (is_swap(step) && (change->kind != CHANGE_CONTENT || change->data_of.n_items > 0 ||
+                              !change_has_state(change) ||
                               (!change->runs && change->former_workload != WORKLOAD_ON_DEMAND)))
                 return JOB_STATE_INACTIVE;
         return change->kind == CHANGE_CONTENT ? unit_desired(change->current) : change->desired;

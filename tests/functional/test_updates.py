@@ -396,6 +396,12 @@ class Pruning(UpdateTest):
         self.apply(self.balancer("new", 3), "--prune")
         self.assert_alive([("lb-new", 3), ("other", 1)])
 
+    def test_and_after_a_first_apply_that_lacked_prune(self):
+        self.deploy(self.balancer("old", 1))
+        self.apply(self.balancer("new", 2, EXITS_1_SOON), "--block-attempts=1", code=1)
+        self.apply(self.balancer("new", 3, EXITS_1_SOON), "--prune", code=1)
+        self.assert_alive([("lb-old", 1), ("other", 1)])
+
     def test_plan_says_what_the_engine_will_not_place(self):
         self.put_folder(self.OTHER)
         self.assertNotIn("fits on no machine", self.fleetctl("plan", FOLDER))
