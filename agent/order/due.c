@@ -114,6 +114,14 @@ static bool is_job_coming(const AgentUnit *job) {
         return false;
 }
 
+/* A start pulls in the other due units that it needs, so it waits for their causes, too. */
+static bool is_cause_of_any(const AgentUnit *other, const StrList *units) {
+        FOREACH_IN_LIST (const Due, due, agent_due_units(other->agent), node)
+                if (streq(due->record.cause, other->name) && strlist_has(units, due->unit->name))
+                        return true;
+        return false;
+}
+
 static DueState find_obstacle(const Due *due) {
         const AgentUnit *unit = due->unit;
         const bool is_excluded = agent_course(unit) == COURSE_EXCLUDED;
@@ -130,8 +138,9 @@ static DueState find_obstacle(const Due *due) {
                 obstacle = due_obstacle(DUE_TIE_CONFLICT, copy_of_other(cause), false);
         FOREACH_IN_ARRAY (char *, name, units.items, units.n_items) {
                 const AgentUnit *other = agent_find(unit->agent, *name);
-                const DueTie tie = agent_unit_is_to_run(other) || other == cause ? DUE_TIE_NEEDED
-                                                                                 : DUE_TIE_PULLED;
+                const DueTie tie = agent_unit_is_to_run(other) || is_cause_of_any(other, &units)
+                                           ? DUE_TIE_NEEDED
+                                           : DUE_TIE_PULLED;
 
                 if (is_excluded && cause && !agent_unit_is_up(other))
                         obstacle = first_of(obstacle, agent_update_holds(cause, other));

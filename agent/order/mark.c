@@ -36,6 +36,7 @@ typedef struct Seen {
 typedef struct Marks {
         List due; /* Due.node */
         bool has_recalled;
+        bool awaits_ends; /* a unit is down, and one that it needs is still ending */
 } Marks;
 
 DEFINE_AGENT_STATE(marks_of, Marks, mark_feature)
@@ -298,15 +299,36 @@ const AgentUnit *agent_find_culprit(const AgentUnit *unit) {
         return NULL;
 }
 
+/* BindsTo= stops a unit as soon as the other one begins to end, but only after its ExecStopPost= does
+ * systemd say whether that one has failed. */
+static bool is_ending_by_itself(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return host_unit && streq(host_unit->active, "deactivating") && !host_unit->was_stopped;
+}
+
 static void note_down(AgentUnit *unit, const HostUnit *host_unit) {
         const AgentUnit *culprit = agent_find_culprit(unit);
 
+        if (!culprit && agent_find_needed(unit, is_ending_by_itself)) {
+                marks_of(unit->agent)->awaits_ends = true;
+                return;
+        }
         if (culprit)
                 make_due(unit, culprit, COURSE_TAKEN,
                          agent_course(unit) == COURSE_UP && !unit->why && !unit->owes_period);
         if (!due_of(unit) && !agent_unit_is_running(unit) && !(host_unit && host_unit->has_job))
                 set_course(unit,
                            host_unit && host_unit->was_stopped ? COURSE_STOPPED : COURSE_ENDED);
+}
+
+static void mark_on_host_unit(AgentUnit *changed, const HostUnit *) {
+        if (!marks_of(changed->agent)->awaits_ends)
+                return;
+        marks_of(changed->agent)->awaits_ends = false;
+        FOREACH_IN_MAP (AgentUnit, unit, &changed->agent->units, node)
+                if (agent_course(unit) == COURSE_UP && !agent_unit_is_up(unit))
+                        agent_mark_work(unit);
 }
 
 /* After `unload` or `destroy`, the cause comes back with another request, and the stop stands. One that
@@ -446,6 +468,7 @@ const AgentFeature mark_feature = {
         .unit_bytes = sizeof(Seen),
         .agent_bytes = sizeof(Marks),
         .on_assignment = mark_on_assignment,
+        .on_host_unit = mark_on_host_unit,
         .turn = mark_turn,
         .update = mark_update,
         .begin = mark_begin,

@@ -416,6 +416,12 @@ class OfASingleUnit(DependentsTest):
         self.fleetctl("stop", "app.service")
         self.deploy_site("V=3")
 
+    def test_a_bound_app_returns_although_it_was_down_before_the_crash_was_over(self):
+        self.apply_proxy(1, service=["Restart=always", "ExecStopPost=/bin/sleep 0.5"])
+        self.apply_others(app=server(0, unit=["BindsTo=proxy.service", "After=proxy.service"], fleet=QUICK))
+        self.kill(self.assert_alive([("app", 0), ("proxy", 1)])[1])
+        wait_for(lambda: len(self.runs_of("app")) == 2, what="the app has returned")
+
     def test_a_service_that_conflicts_with_the_app_is_reverted(self):
         self.apply_proxy(1)
         self.apply_others(app=server(0, fleet=QUICK))
