@@ -241,7 +241,8 @@ class Judge:
     def _needs(self, copy):
         """A socket needs its service."""
         graph = self.graph
-        return set(graph.copies(graph.unit_of[copy].name)) - {copy} if graph.is_socket(copy) else graph.needs(copy)
+        needs = set(graph.copies(graph.unit_of[copy].name)) - {copy} if graph.is_socket(copy) else graph.needs(copy)
+        return needs.union(*(self._needs(need) for need in needs if graph.is_socket(need)))
 
     def judge_success(self, is_current, is_named):
         """The command has just exited with 0. `is_current(copy, version)` says whether that version is the goal's."""
@@ -250,6 +251,8 @@ class Judge:
             is_job = graph.unit_of[copy].kind in JOBS
             if is_job and copy in step.changed and step.verb == "deploy" and not any(job == copy and is_current(copy, v) for job, v in self.finished):
                 raise Broken("exit 0 is true", copy.unit, "has not run")
+            if step.verb == "start" and copy in step.copies_with("began"):
+                continue  # like systemctl start, it does not watch the unit
             if not is_job and not self.runs(copy) and not (step.verb == "deploy" and self._is_excused(copy, ())):
                 raise Broken("exit 0 is true", copy.unit, f"is down on {copy.machine}")
         for copy in sorted((step.goal | step.changed) & self.running() & graph.of_kind(*LASTING)):

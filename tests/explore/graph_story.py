@@ -315,7 +315,8 @@ class Story:
             if not step.is_cut:
                 judge.judge_order(is_current)
                 judge.owe_repaired(renewed)
-        elif step.verb == "deploy" and (step.goal & judge.launched) - judge.running():
+        elif step.verb == "deploy" and ((step.goal & judge.launched) - judge.running() or any(
+                self.graph.is_activated(copy) and judge.has_failed(copy) for copy in step.changed)):
             judge.retried[set_name] = step.may_stop | step.asked
 
     def _give_fault(self, name, part, fault):
@@ -371,6 +372,9 @@ class Story:
         goal = {copy for copy in copies - leaving if not graph.is_activated(copy)}
         judge.launched = (judge.launched - leaving) | (goal & graph.of_kind(*LASTING))
         judge.allow_command("apply", goal, changed)
+        if set_name in self.unsound:  # a job that is not named may be unchanged, and then runs for the units that require it
+            jobs = graph.of_kind("migration")
+            judge.step.may_repeat |= {job for job in graph.pulled(judge.step.asked - jobs) & jobs if graph.unit_of[job].name not in faults}
         self._update(set_name, ["apply", self._write_folder(set_name, versions, away)], is_current,
                      {copy for copy in changed if graph.unit_of[copy].name in faults})
 
