@@ -215,12 +215,26 @@ static bool has_room_as_dependent(const Step *step, MachineRange range) {
         return n_in_turns == 0 || n_busy < step->n_parallel;
 }
 
+/* A copy that is up but has yet to pass may be the last one that works, if others are down. */
+static bool must_be_judged_first(const Dependent *copy) {
+        if (copy->state != DEPENDENT_RETURNING || copy->up_us == 0 || is_busy(copy) ||
+            !copy->seen || copy->seen->fell)
+                return false;
+        FOREACH_DEPENDENT (other, &copy->all->copies)
+                if (dependents_are_alike(other, copy) && dependent_is_left_down(other) &&
+                    other->up_us == 0)
+                        return true;
+        return false;
+}
+
 TurnRoom turn_find_room(Step *step, MachineRange range) {
         const Dependent *last = NULL; /* the copies of a service are adjacent */
 
         FOREACH_DEPENDENT (copy, &step->dependents) {
                 TurnRoom room;
 
+                if (step_restarts(step) && is_in(copy, range) && must_be_judged_first(copy))
+                        return ROOM_BUSY;
                 if ((last && dependents_are_alike(copy, last)) || !step_restarts(step) ||
                     !is_in(copy, range) || !is_running(copy))
                         continue;
