@@ -208,6 +208,10 @@ class Judge:
         self.step.may_repeat |= self.graph.of_kind("setup")
         self.step.may_stop |= here
 
+    def forget_rejections(self):
+        """The next fleetd cannot tell a failure in a healthy period from a later crash."""
+        self.duty |= {copy: Duty.FREE for copy, duty in self.duty.items() if duty == Duty.REJECTED}
+
     def allow_lost_lock(self):
         exclusive = {copy for copy in self.launched if "exclusive" in self.graph.unit_of[copy].words}
         self.step.is_cut = True
@@ -271,6 +275,8 @@ class Judge:
         own = graph.pulled(step.asked) | step.goal | step.running
         if self.retried or step.running - graph.of_kind(*LASTING) or step.copies_with(*FAILURES) & own or (own & self.launched) - running:
             return
+        if step.may_stop & step.goal & graph.of_kind("setup") - step.changed:
+            return  # it may have stopped with another unit, and fleet repeats no oneshot
         if any(CONFIRM_S < self.up_s(copy) < UPDATE_TIMEOUT_S for copy in step.copies_with("began")):
             return  # the host may have stalled
         for copy in graph.of_kind(*LASTING) - running:

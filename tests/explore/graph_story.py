@@ -181,6 +181,8 @@ class Story:
         self.judge.begin_step()
         if accident == "power-cut":
             self.judge.allow_boot()
+        if accident == "kill-fleetd":
+            self.judge.forget_rejections()
 
     def _wait(self, condition, timeout_s=float("inf")):
         """Judge the log until the condition holds. Return whether it did in time."""
