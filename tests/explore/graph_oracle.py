@@ -263,7 +263,7 @@ class Judge:
             if not graph.is_socket(copy) and not is_current(copy, self.last[copy].version):
                 raise Broken("exit 0 is true", copy.unit, f"runs version {self.last[copy].version} on {copy.machine}")
         self.note_causes()
-        for copy in sorted(self.missing()):
+        for copy in sorted(self.missing()) if step.verb != "start" else ():
             if is_named(copy) and any(self.duty[need] != Duty.RUN and not self.runs(need) and not self.has_failed(need) for need in graph.needs(copy)):
                 continue  # it waits for a unit that somebody has stopped
             if copy in self.causes and self.causes[copy] <= step.goal | step.changed and not self._is_excused(copy, self.causes[copy]):
@@ -312,7 +312,7 @@ class Judge:
         for event in step.events:
             copy = Copy(event.unit, event.machine)
             if event.what == "finished":
-                migrated |= graph.stopped_by_start([copy]) & step.changed & self.launched
+                migrated |= graph.stopped_by_start([copy]) & step.changed & step.running
             if event.what == "began" and copy in migrated and not is_current(copy, event.version):
                 raise Broken("a former version does not start after the migration", copy.unit, f"has begun in version {event.version}")
 

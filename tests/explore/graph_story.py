@@ -301,6 +301,8 @@ class Story:
         elif code and not self.accident:
             if not self._is_odd and set_name not in self.unsound:
                 judge.judge_failure()
+            for copy in filter(is_named, (step.asked & judge.launched) - step.running - judge.running()):
+                judge.duty[copy] = Duty.FREE  # its own request has ended its mark
             self._settle()
             for copy in sorted((step.passed & judge.launched) - judge.running() - step.copies_with("lasted")):
                 if not is_named(copy):
