@@ -304,6 +304,7 @@ int network_set_member(Network *network, const NetworkMember *member) {
         if (member->address || member->lease != 0)
                 wanted.address = member->address;
         wanted.ports = member->ports;
+        wanted.lacks_store = member->lacks_store;
         if (!network_plan_equals(&wanted, &network->plan)) {
                 if (network_plan_copy(&wanted, &copy) < 0)
                         return -ENOMEM;

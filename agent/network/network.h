@@ -30,6 +30,7 @@ typedef struct NetworkMember {
         int64_t lease; /* 0 = it is no member, and writes nothing but the end of its report */
         const char *address, *hostname;
         ClearPorts ports; /* as in NetworkPlan */
+        bool lacks_store; /* likewise */
 } NetworkMember;
 
 /* Take a copy of these facts. Returns 0 or -ENOMEM. */

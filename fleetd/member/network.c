@@ -112,7 +112,8 @@ static int list_ports(const Daemon *daemon, ClearPorts *ports) {
 void daemon_update_network(Daemon *daemon) {
         const char *address = daemon_address(daemon);
         NetworkMember member = { .lease = daemon_why_closed(daemon) ? 0 : daemon_lease(daemon),
-                                 .hostname = daemon->identity->hostname };
+                                 .hostname = daemon->identity->hostname,
+                                 .lacks_store = !store_is_connected(daemon->store) };
         int r;
 
         if (!daemon->network || daemon->is_closing)

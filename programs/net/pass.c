@@ -31,6 +31,8 @@ enum { SURVEY_PAUSE_MS = 2000 };
 
 static const char applied_path[] = NETWORK_DIRECTORY "/applied";
 static const char firewall_path[] = NETWORK_DIRECTORY "/firewall"; /* the rules that have passed */
+/* It exists if the last survey began without the store, and that has not returned. */
+static const char storeless_path[] = NETWORK_DIRECTORY "/storeless";
 static const char survey_path[] = NETWORK_DIRECTORY "/" PASS_SURVEY_NAME;
 
 typedef struct Pass {
@@ -75,6 +77,7 @@ static int save_plan(const NetworkPlan *plan, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
 
         saved.asked = 0;
+        saved.lacks_store = true; /* as after a boot */
         return network_plan_encode(&saved, &text) ?: state_write(STATE_NETWORK_PLAN, text, diag);
 }
 
@@ -185,6 +188,19 @@ static int save_applied(const NetSetup *setup) {
         return file_write(applied_path, text.data, text.n_bytes, 0644);
 }
 
+/* The store withdraws the containers of a lost machine. Without it, as when that machine had the
+ * store, the surveys decide. */
+static void find_absent(Pass *pass) {
+        const NetworkPlan *plan = &pass->plan;
+
+        if (!plan->lacks_store)
+                (void)unlink(storeless_path);
+        else if (access(storeless_path, F_OK) == 0)
+                FOREACH_IN_ARRAY (const PeerRecord, peer, plan->peers, plan->n_peers)
+                        pass->spans.is_absent[peer->number] = strlist_has(&pass->survey.silent,
+                                                                          peer->machine);
+}
+
 /* Adds the rules of the networks that span machines, as far as their files can be read. */
 static int add_spans(Pass *pass) {
         _cleanup_(buf_done) Buf rules = buf_make(NET_TEXT_MAX_BYTES);
@@ -196,6 +212,7 @@ static int add_spans(Pass *pass) {
             !network_range_parse(pass->plan.network.range, &place->range))
                 return 0;
         place->machine = self ? self->number : 0;
+        find_absent(pass);
         error = self ? spans_read(&pass->spans) : 0;
         r = spans_print_rules(&pass->spans, &rules);
         for (char *rest = rules.data, *line; r == 0 && (line = strsep(&rest, "\n"));)
@@ -300,18 +317,25 @@ static void consider_survey(Pass *pass) {
 }
 
 /* It runs beside the next passes, which a silent peer must not delay. Its file causes one more. */
-static void begin_survey(const Pass *pass) {
+static void begin_survey(Pass *pass) {
         _cleanup_(tunnel_record_done) TunnelRecord survey = { .asked = pass->plan.asked };
         _cleanup_(freep) char *text = NULL;
+        const bool is_storeless = pass->plan.lacks_store && pass->spans.n_items > 0;
         int r = 0;
 
+        if (is_storeless && pass->survey_lock < 0)
+                pass->survey_lock = lock_survey(LOCK_EX | LOCK_NB);
         if (pass->survey_lock < 0 || fork() != 0)
                 return;
+        if (is_storeless)
+                (void)poll(NULL, 0, SURVEY_PAUSE_MS);
         if (pass->facts.has_tunnel)
                 r = net_probe(&pass->plan, &pass->facts, &survey);
         /* A machine that stays isolated begins the next survey at once. */
         if (r > 0 && state_write(STATE_NETWORK_REACHED, "", NULL) < 0)
                 (void)poll(NULL, 0, SURVEY_PAUSE_MS);
+        if (is_storeless && r >= 0)
+                (void)file_write(storeless_path, "", 0, 0644);
         (void)flock(pass->survey_lock, LOCK_UN);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot test the tunnels: %s", strerror(-r));
@@ -377,6 +401,7 @@ int net_take_down(Diag *diag) {
         (void)unlink(applied_path);
         (void)unlink(firewall_path);
         (void)unlink(survey_path);
+        (void)unlink(storeless_path);
         (void)file_remove_tree(SPAN_DIRECTORY);
         return net_apply_nothing(diag) ?: state_remove(STATE_NETWORK, diag);
 }

@@ -87,7 +87,8 @@ static int add_target(ShortName *name, uint32_t address, bool is_silent) {
 /* The name that podman makes up for each replica would use up the addresses, and who gives a container
  * an alias calls it by that. Another network may have got the same number after a restore, though not
  * on the same machine. */
-static int take_container(SpanPlace place, Span *span, const char *unit, char *line) {
+static int take_container(const Spans *spans, Span *span, const char *unit, char *line) {
+        const SpanPlace place = spans->place;
         const uint32_t address = parse_address(strsep(&line, " "));
         char *names = strsep(&line, " "), *network = strsep(&line, " ");
         const unsigned machine = address >> SPAN_HOST_BITS & SPAN_MACHINES_MAX;
@@ -106,7 +107,8 @@ static int take_container(SpanPlace place, Span *span, const char *unit, char *l
                 if (!span_name_is_valid(text))
                         continue;
                 name = get_name(span, text);
-                if (!name || add_target(name, address, !streq(network, unit)) < 0)
+                if (!name || add_target(name, address,
+                                        !streq(network, unit) || spans->is_absent[machine]) < 0)
                         return -ENOMEM;
                 name->is_direct &= text != first && begins_with(text, "systemd-");
         }
@@ -138,7 +140,7 @@ int spans_add(Spans *spans, SpanFiles files) {
         while (r == 0 && files.hosts)
                 r = take_host(spans->place, span, strsep(&files.hosts, "\n"));
         while (r == 0 && files.answer)
-                r = take_container(spans->place, span, files.unit, strsep(&files.answer, "\n"));
+                r = take_container(spans, span, files.unit, strsep(&files.answer, "\n"));
         FOREACH_IN_ARRAY (ShortName, name, span->names, span->n_names)
                 if (name->n_targets > 0 && name->address == 0 && !name->is_direct)
                         name->address = take_address(spans->place, span);

@@ -33,9 +33,11 @@ typedef struct Span {
         bool is_foreign[SPAN_MACHINES_MAX + 1];
 } Span;
 
-/* All of them. Zero it, and set `place`. */
+/* All of them. Zero it, and set the first two members. */
 typedef struct Spans {
         SpanPlace place;
+        /* By their numbers: machines whose containers get connections only if no others are left. */
+        bool is_absent[SPAN_MACHINES_MAX + 1];
         Span *items; /* owned */
         size_t n_items;
 } Spans;

@@ -235,6 +235,7 @@ class Span(NetworkTest):
         stable, before = self.app.resolve("db"), self.db.networks["back"]
         wait_for(lambda: all(b" db back.network" in (m.root / "var/lib/fleet/schedule").read_bytes() for m in (m1, m2)), 30, "saved")
         self.cluster.members[0].stop()
+        self.check_lost_replica()
         m1.end_daemon()
         podman(m2, "kill", "DB")
         wait_for(lambda: Container(m2, "DB").pid not in (0, self.db.pid), 30, "it has returned")
@@ -256,6 +257,14 @@ class Span(NetworkTest):
         wait_for(lambda: get(app, "db") == ["db:1"], 30, "the names are those from before the boot")
         self.cluster.members[0].start()
         self.cluster.wait_for_machines(self.machines, timeout_s=60)
+
+    def check_lost_replica(self):
+        """No store says that its machine is gone."""
+        lost = next(machine for machine in self.machines[1:] if "systemd-web" in podman(machine, "ps"))
+        stable = self.app.resolve("web")
+        lost.cut()
+        wait_for(lambda: get(self.app, *[stable] * 4) == ["web:2"] * 4, 60, "the name leads only to the other replica")
+        lost.heal()
 
     def end(self):
         m1 = self.machines[0]

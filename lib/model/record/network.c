@@ -229,6 +229,7 @@ static const Field plan_fields[] = {
         { "address", MEMBER(NetworkPlan, address) },
         { "asked", MEMBER(NetworkPlan, asked) },
         { "cluster", MEMBER(NetworkPlan, cluster) },
+        { "lacksStore", MEMBER(NetworkPlan, lacks_store) },
         { "machine", MEMBER(NetworkPlan, machine), FIELD_REQUIRED },
         { "peers", MEMBER_ARRAY(NetworkPlan, peers, n_peers), .max = NETWORK_MACHINES_MAX },
         { "ports", MEMBER_ARRAY(NetworkPlan, ports.items, ports.n_items),

@@ -139,6 +139,7 @@ typedef struct NetworkPlan {
         ClearPorts ports;    /* of its API and its store, according to fleet.conf */
         PeerRecord *peers;   /* owned array, sorted by number; also itself and removed ones */
         size_t n_peers;
+        bool lacks_store; /* so nothing says which machines are lost */
 } NetworkPlan;
 DECLARE_RECORD(NetworkPlan, network_plan)
 
