@@ -26,9 +26,9 @@ class Images(PodmanTest):
     def fleetctl(self, *words):
         return self.machines[0].fleetctl(*words, timeout_s=180)
 
-    def apply(self, name, image, *lines):
+    def apply(self, name, image, *lines, flags=()):
         write(self.machines[0], f"/root/units/{name[:2]}/{name}", "\n".join(["[Container]", f"Image={image}", "Network=none", *lines, ""]))
-        return self.fleetctl("apply", "--healthy-for=1", name[:2])
+        return self.fleetctl("apply", "--healthy-for=1", *flags, name[:2])
 
     def run_in(self, name, *command):
         container = "systemd-" + name.removesuffix(".container").replace("@", "_")
@@ -140,6 +140,18 @@ class Images(PodmanTest):
         refused = self.apply("db.container", image, "Volume=/logs", "Volume=other:/data")
         self.assertEqual(refused.rc, 1, refused)
         assert_rows()
+
+    def test_instances_share_the_volume_of_the_image_as_advised(self):
+        image, desk = self.registry.push("blog:1", volumes=["/uploads"]), self.machines[0]
+        write(desk, "/root/units/bl/fleet.set", "blog\n")
+        self.apply("blog.container", image).ok()
+        self.run_in("blog.container", "touch", "/uploads/photo")
+        wait_for(lambda: "systemd-blog.uploads" in self.fleetctl("data", "list").ok(), WAIT_S, "the volume is local data")
+        (desk.root / "root/units/bl/blog.container").unlink()
+        refused = self.apply("blog@.container", image, "[X-Fleet]", "Instances=2")
+        volume, tie = re.search(r"add (Volume=\S+) to .* and (MachineOf=\S+)", refused.err).groups()
+        self.apply("blog@.container", image, volume, "[X-Fleet]", "Instances=2", tie, flags=["--prune=all"]).ok()
+        self.assertEqual([self.run_in(f"blog@{i}.container", "ls", "/uploads") for i in (1, 2)], ["photo\n"] * 2)
 
     def test_a_named_volume_and_a_network_change_as_advised(self):
         def apply(image, *lines, network=""):

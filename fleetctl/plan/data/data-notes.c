@@ -316,7 +316,11 @@ static void note_rename(Intent *intent, Change *change) {
                         NOTE(change, "takes over the data that %s has left",
                              change->data_of.items[i]);
                 else if (changes_search(&intent->changes, old->name))
-                        NOTE(change, "takes over the data of %s", old->name);
+                        NOTE(change, "takes over the data of %s%s", old->name,
+                             unit_name_is_instance(change->name) &&
+                                             !unit_name_is_instance(old->name)
+                                     ? " if it runs on its machine; an instance on another begins empty"
+                                     : "");
                 else
                         NOTE(change, "has the data of %s, which must go first: %s", old->name,
                              data_advise_removal(old));

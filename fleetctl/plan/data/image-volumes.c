@@ -74,15 +74,20 @@ static void check_rename(const Intent *intent, const DataRecord *record, const C
                                                ? xformat(" in the drop-in %s.d/data.conf",
                                                          change->path)
                                                : NULL;
+        const char *at = strchr(record->unit, '@') ? NULL : strchr(change->name, '@');
+        /* On another machine, the volume's name would mean an empty one. */
+        _cleanup_(freep) char *tie = at ? xformat(" and MachineOf=%.*s@1.container to [X-Fleet]",
+                                                  (int)(at - change->name), change->name)
+                                        : NULL;
 
         FOREACH_IN_ARRAY (char *, volume, record->image_volumes.items,
                           record->image_volumes.n_items)
                 if (!is_kept(intent, *volume))
                         faults_add(
                                 ret_faults, change->path,
-                                "it would start without the data that %s has in %s: add Volume=%s to [Container]%s. To do without that data, first run: fleetctl destroy %s",
-                                record->unit, image_volume_target(*volume), *volume, place ?: "",
-                                record->unit);
+                                "it would start without the data that %s has in %s: add Volume=%s to [Container]%s%s. To do without that data, first run: fleetctl destroy %s",
+                                record->unit, image_volume_target(*volume), *volume, tie ?: "",
+                                place ?: "", record->unit);
 }
 
 void data_check_image_volumes(Client *client, const Intent *intent, StrList *ret_faults) {
