@@ -43,6 +43,7 @@ typedef struct ComposeFormer {
         StrList ties;    /* for each other one: its name, a space, and the name in its MachineOf= */
         StrList mounts;  /* the lines of the leaders with a writable Volume= */
         StrList secrets; /* the names in Secret= */
+        StrList deployable; /* the lines of its fleet.set with Deploy= */
         bool is_spread;
         char id[COMPOSE_ID_DIGITS + 1];
 } ComposeFormer;

@@ -69,10 +69,15 @@ static void read_id_and_secrets(const char *text, ComposeFormer *former) {
         }
 }
 
-static bool is_spread(const char *folder) {
+static void read_set(const char *folder, ComposeFormer *former) {
         _cleanup_(freep) char *path = source_join(folder, "fleet.set"), *text = NULL;
 
-        return real_read(path, &text, NULL) == 0 && strstr(text, "\n" COMPOSE_SPREAD);
+        if (real_read(path, &text, NULL) < 0)
+                return;
+        former->is_spread = strstr(text, "\n" COMPOSE_SPREAD);
+        for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
+                if (begins_with(line, "Deploy="))
+                        xstrlist_add(&former->deployable, line);
 }
 
 static void read_placement(const char *name, char *text, ComposeFormer *former) {
@@ -93,7 +98,7 @@ static void read_placement(const char *name, char *text, ComposeFormer *former) 
 void compose_read_former(const char *folder, ComposeFormer *ret_former) {
         _cleanup_(strlist_done) StrList entries = { 0 };
 
-        ret_former->is_spread = is_spread(folder);
+        read_set(folder, ret_former);
         (void)real_list(folder, &entries);
         FOREACH_IN_ARRAY (char *, name, entries.items, entries.n_items) {
                 _cleanup_(freep) char *path = source_join(folder, *name), *text = NULL;
@@ -114,6 +119,7 @@ void compose_former_done(ComposeFormer *former) {
         strlist_done(&former->ties);
         strlist_done(&former->mounts);
         strlist_done(&former->secrets);
+        strlist_done(&former->deployable);
         *former = (ComposeFormer){ 0 };
 }
 

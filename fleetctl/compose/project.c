@@ -174,6 +174,7 @@ static void add_id(Project *project) {
 static void add_files(Project *project) {
         static const char *const headings[_SECTION_MAX] = { "Unit", "Container", "Service",
                                                             "X-Fleet" };
+        const StrList *deployable = &project->document->request->former.deployable;
         _cleanup_(buf_done) Buf set = xbuf_make();
 
         xbuf_printf(&set, COMPOSE_HEADER "\n%s%s\n", project->is_spread ? COMPOSE_SPREAD "\n" : "",
@@ -181,6 +182,9 @@ static void add_files(Project *project) {
         strlist_sort(&project->variables);
         for (size_t i = 0; i < project->variables.n_items; i++)
                 xbuf_printf(&set, "%s\n", project->variables.items[i]);
+        /* A Compose file has no place for these lines, so the folder keeps them. */
+        FOREACH_IN_ARRAY (char *, line, deployable->items, deployable->n_items)
+                xbuf_printf(&set, "%s\n", *line);
         project_add_file(project, "fleet.set", set.data, set.n_bytes);
 
         FOREACH_IN_ARRAY (Container, container, project->containers, project->n_containers)

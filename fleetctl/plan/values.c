@@ -237,7 +237,8 @@ static bool was_given_another(const Release *release, const char *value) {
         const char *former = value_in(release, value);
 
         return former && strchr(former, '=') && !streq(former, value) &&
-               !variables_find(&release->variables.defaulted, value);
+               (!variables_find(&release->variables.defaulted, value) ||
+                variables_find(&release->variables.deployable, value));
 }
 
 void values_reset(Intent *intent, const StrList *names, StrList *ret_faults) {
@@ -279,8 +280,9 @@ static void check_forgotten(const Intent *intent, const ReleasesRecord *releases
                         faults_add(
                                 ret_faults, "fleet.set",
                                 "%.*s would return to its default \"%s\", but release %" PRIu64
-                                " has %s. Give it again with --var or --var-file, or add --reset-var=%.*s",
+                                "%s has %s. Name the value with --var or --var-file, or add --reset-var=%.*s",
                                 n_name, *value, strchr(*value, '=') + 1, release->number,
+                                release->outcome == RELEASE_FAILED ? ", which has failed," : "",
                                 value_in(release, *value), n_name, *value);
         }
 }

@@ -77,6 +77,21 @@ START_TEST(test_a_return_to_the_default_must_be_asked_for) {
 }
 END_TEST
 
+START_TEST(test_a_deployed_value_outlasts_the_line_that_allowed_it) {
+        set_up();
+        site_write_file(&shop.site, "fleet.set", "shop\nTAG=1\nDB=test\n");
+        RUN(0, "apply %s", FOLDER);
+        site_write_file(&shop.site, "fleet.set", "shop\nTAG=1\nDB=test\nDeploy=TAG\n");
+        RUN(0, "apply %s", FOLDER);
+        RUN(0, "deploy --set=shop TAG=2");
+        site_write_file(&shop.site, "fleet.set", "shop\nTAG=1\nDB=test\n");
+        RUN(1, "apply %s", FOLDER);
+        SAYS("TAG would return to its default");
+        expect_tag(SHOP_WEB, 2);
+        site_done(&shop.site);
+}
+END_TEST
+
 START_TEST(test_a_mistake_in_a_file_is_refused) {
         static const char *const mistakes[][2] = {
                 { "[X-Fleet]\nDatapath=/srv\n", "did you mean DataPath?" },
@@ -197,6 +212,7 @@ int main(int argc, char **) {
         const TTest *const tests[] = {
                 test_the_advised_command_has_the_values,
                 test_a_return_to_the_default_must_be_asked_for,
+                test_a_deployed_value_outlasts_the_line_that_allowed_it,
                 test_a_mistake_in_a_file_is_refused,
                 test_rolled_back_units_keep_their_values,
                 test_a_named_value_reaches_all_units,

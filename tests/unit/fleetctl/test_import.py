@@ -376,6 +376,13 @@ class Translating(ImportTest):
         self.say("apply app")
         self.assertEqual(self.cluster.option(self.cluster.units["app-db.container"], "X-Fleet", "Data"), "local")
 
+    def test_a_second_import_keeps_a_variable_deployable(self):
+        self.file("compose.yaml", "services: {web: {image: 'a.org/web:${TAG:-1}', restart: always}}\n")
+        self.say("import compose.yaml app")
+        self.file("app/fleet.set", self.written()["fleet.set"] + "Deploy=TAG\n")
+        self.say("import compose.yaml app --force")
+        self.assertEqual(self.values("Deploy", "fleet.set"), ["TAG"])
+
     def test_a_restart_pulls_nothing(self):
         self.assertRegex(self.translate("pull_policy: always"), "pull_policy.*fleetctl lock")
         self.assertEqual(self.values("Pull"), [])
