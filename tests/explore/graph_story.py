@@ -389,6 +389,8 @@ class Story:
         changed = {copy for copy, unit in graph.unit_of.items() if unit.set == set_name and "deployable" in unit.words and not graph.is_socket(copy)
                    and (copy in judge.launched or unit.kind == "migration" or graph.is_activated(copy))}
         judge.allow_command("deploy", {copy for copy in changed if not graph.is_activated(copy)}, changed)
+        stopped = {copy for copy in graph.of_kind(*LASTING) - judge.launched if graph.unit_of[copy].set == set_name}
+        judge.step.may_stop |= graph.along(stopped)  # one that is pulled in stops for its next content
         self._update(set_name, ["deploy", f"--set={graph.prefix}{set_name}", f"TAG={tag}"], lambda copy, version: version.endswith(f".{tag}"), changed)
         if set_name not in self.unsound:
             self.tags[set_name] = tag

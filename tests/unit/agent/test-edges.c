@@ -174,7 +174,7 @@ END_TEST
 
 START_TEST(test_the_layout_has_room_for_any_number_of_features) {
         enum { N = 100 };
-        static const AgentFeature feature = { .agent_bytes = 8 };
+        static const AgentFeature feature = { .phase = AGENT_PHASE_OBSERVE, .agent_bytes = 8 };
         const AgentFeature *features[N + 1] = { 0 };
         AgentOffsets offsets[N];
         size_t n_bytes;
