@@ -194,8 +194,7 @@ static bool note_end(Due *due) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
         if (due->stage == DUE_STAGE_BACK && host_unit &&
-            (host_unit->was_stopped || (!agent_unit_is_to_run(unit) && !agent_has_crashed(unit))) &&
-            !agent_find_culprit(unit))
+            (host_unit->was_stopped || (!agent_unit_is_to_run(unit) && !agent_has_crashed(unit))))
                 return false;
         due->stage = DUE_STAGE_DOWN;
         timer_clear(&due->timer);
@@ -238,6 +237,9 @@ static void decide(Due *due) {
         DueCopy copy = has_job(unit) || (host_unit && host_unit->may_restart) ? DUE_COPY_BUSY
                                                                               : DUE_COPY_IDLE;
 
+        /* By the end of a slow stop, the unit that has crashed may have been reverted. */
+        if (due->stage == DUE_STAGE_BACK && !agent_unit_is_up(unit) && agent_falls_with_need(unit))
+                due->stage = DUE_STAGE_TRIED;
         if (agent_unit_is_up(unit))
                 copy = has_passed(due) ? DUE_COPY_PASSED : DUE_COPY_UP;
         else if (copy == DUE_COPY_IDLE &&

@@ -57,8 +57,8 @@ bool agent_keeps_running(const AgentUnit *unit);
 /* Is it down, or about to be restarted, without having been stopped? */
 bool agent_has_crashed(const AgentUnit *unit);
 
-/* Returns the needed unit whose crash or lost lock has taken this one down, or NULL. */
-const AgentUnit *agent_find_culprit(const AgentUnit *unit);
+/* Has the end or the lost lock of a needed unit taken this one down, and no stop? */
+bool agent_falls_with_need(const AgentUnit *unit);
 
 /* awaited-update.c: is the update that has started `job` going to change `unit`? Returns DUE_UPDATE if
  * so, DUE_REQUEST if that is not known yet, and else DUE_NONE. Changes wake the due units. */

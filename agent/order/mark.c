@@ -278,7 +278,8 @@ static bool may_have_stopped(const AgentUnit *crashed, const StrList *units) {
         return crashed->owes_period && now_s <= agent_host_unit(crashed)->since_s + JUST_NOW_S;
 }
 
-const AgentUnit *agent_find_culprit(const AgentUnit *unit) {
+/* Returns the needed unit whose crash or lost lock has taken this one down, or NULL. */
+static const AgentUnit *find_culprit(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         const bool was_stopped = host_unit && host_unit->was_stopped && !host_unit->lacked_need;
         const bool has_failed = !was_stopped &&
@@ -307,8 +308,12 @@ static bool is_ending_by_itself(const AgentUnit *unit) {
         return host_unit && streq(host_unit->active, "deactivating") && !host_unit->was_stopped;
 }
 
+bool agent_falls_with_need(const AgentUnit *unit) {
+        return find_culprit(unit) || agent_find_needed(unit, is_ending_by_itself);
+}
+
 static void note_down(AgentUnit *unit, const HostUnit *host_unit) {
-        const AgentUnit *culprit = agent_find_culprit(unit);
+        const AgentUnit *culprit = find_culprit(unit);
 
         if (!culprit && agent_find_needed(unit, is_ending_by_itself)) {
                 marks_of(unit->agent)->awaits_ends = true;
