@@ -37,7 +37,10 @@ class DependentsTest(UpdateTest):
 
     def assert_returns(self, expected):
         self.unmark("down")
+        names = {f"{name}.service" for name, _ in expected}
         self.assert_alive(expected, timeout_s=RETRIES_S)
+        wait_for(lambda: all(state["systemdActiveState"] == "active" for state in self.cluster.states() if state["name"] in names and state.get("due")),
+                 what="their machines have reported that")
 
     def assert_names_app(self, *arguments):
         """The app is down, but not only because of the command. So its exit code may be either."""

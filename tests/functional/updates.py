@@ -183,13 +183,15 @@ class UpdateTest(ClusterTest):
         return int(self.fleetctl("cat", f"{unit}.service").split(" VERSION=")[1].split()[0])
 
     def kill(self, process):
-        """Kill a service, and wait until the cluster knows."""
+        """Kill a service, and wait until the cluster knows, or a revert or restart has been quicker."""
         machine = next(machine for machine in self.machines if machine.name == process.machine)
         machine.exec("kill", "-KILL", process.pid).ok()
         unit = f"{process.unit}.service"
 
         def is_reported():
             """With Restart=, systemd passes through "failed", and fleetd may report that first."""
+            if int(machine.exec("systemctl", "show", "-P", "MainPID", unit).ok()) not in (0, process.pid):
+                return True
             reported = [state["systemdActiveState"] for state in self.cluster.states() if (state["name"], state["machineID"]) == (unit, machine.id)]
             return reported != ["active"] and reported == [machine.exec("systemctl", "show", "-P", "ActiveState", unit).ok().strip()]
         wait_for(is_reported, what=f"{process.unit} is reported as down")
