@@ -68,7 +68,7 @@ static bool is_systemd(const char *command) {
 }
 
 /* Has some process of the unit not executed its program yet? "(sd-pam)" does not count: it is systemd's
- * helper for PAMName=, and keeps that name. */
+ * helper for PAMName=, and keeps that name. One in brackets has ended, and systemd has yet to see how. */
 static bool is_preparing(sd_bus_message *reply) {
         const char *command = NULL;
         size_t n_processes = 0;
@@ -79,7 +79,7 @@ static bool is_preparing(sd_bus_message *reply) {
                 /* systemd quotes the words of a command line as a shell needs it. */
                 const char *name = command + (command[0] == '"');
 
-                if (name[0] == '(' && !begins_with(name, "(sd-pam)"))
+                if (name[0] == '[' || (name[0] == '(' && !begins_with(name, "(sd-pam)")))
                         return true;
                 n_processes++;
         }
