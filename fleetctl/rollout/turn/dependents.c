@@ -242,6 +242,12 @@ static DependentState judge(const Dependent *copy) {
                        : DEPENDENT_RETURNING;
 }
 
+/* That is no failure of the copy, and ends when the other unit gives way or is repaired. */
+static bool awaits_other(const Dependent *copy) {
+        return copy->is_due &&
+               (copy->seen->due.state == DUE_CONFLICT || copy->seen->due.state == DUE_NEED);
+}
+
 /* The deadline runs once the turn's own copies have passed. */
 static void apply_deadline(Dependent *copy, uint64_t now_us) {
         const bool is_in_turn = copy->stage != TURN_NONE;
@@ -257,9 +263,7 @@ static void apply_deadline(Dependent *copy, uint64_t now_us) {
                 copy->state = DEPENDENT_DOWN;
                 copy->is_given_up = true;
         }
-        /* A conflict is no failure of the copy, and ends when the other unit gives way. */
-        copy->is_given_up |= copy->state == DEPENDENT_DOWN && !is_in_turn &&
-                             !(copy->is_due && copy->seen->due.state == DUE_CONFLICT);
+        copy->is_given_up |= copy->state == DEPENDENT_DOWN && !is_in_turn && !awaits_other(copy);
         if (copy->state == DEPENDENT_UP) {
                 copy->was_up = true;
                 copy->is_given_up = copy->is_excused = false;
