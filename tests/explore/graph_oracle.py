@@ -195,9 +195,9 @@ class Judge:
             self.step.asked.add(copy)
             self._allow_pulling(along & (self.step.running | graph.of_kind("setup")))
             self.step.may_repeat |= along & graph.of_kind("setup")
-            self.duty[copy] = Duty.FREE
+            self.duty |= dict.fromkeys({copy} | along & self.lacking, Duty.FREE)  # systemd restarts them, not fleet
         else:
-            is_by_itself = copy in self.step.passed and graph.needs(copy) - graph.of_kind(*JOBS) <= self.step.passed and not self.retried
+            is_by_itself = copy in self.step.passed and self._needs(copy) - graph.of_kind(*JOBS) <= self.step.passed and not self.retried
             self.duty[copy] = Duty.CRASHED if is_by_itself and copy in self.launched else Duty.FREE
 
     def allow_boot(self):

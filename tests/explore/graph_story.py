@@ -294,6 +294,8 @@ class Story:
         self._await_accident()
         if set_name and (code is None or (code and self.accident)):
             self._await_leader(set_name)
+            if step.verb == "apply":  # its next owner restarts what is down, and a request ends a mark
+                judge.duty |= dict.fromkeys(step.goal & step.copies_with(*FAILURES) - judge.running(), Duty.FREE)
         judge.note_causes()
         if code == 0:
             for copy in step.goal & judge.launched & (step.running | judge.running() | step.copies_with("began")):
@@ -378,6 +380,7 @@ class Story:
         judge.allow_command("apply", goal, changed)
         if set_name in self.unsound:  # a job that is not named may be unchanged, and then runs for the units that require it
             jobs = graph.of_kind("migration")
+            judge.finished -= {(job, version) for job, version in judge.finished if job in copies and judge.has_failed(job)}
             judge.step.may_repeat |= {job for job in graph.pulled(judge.step.asked - jobs) & jobs if graph.unit_of[job].name not in faults}
         self._update(set_name, ["apply", self._write_folder(set_name, versions, away)], is_current,
                      {copy for copy in changed if graph.unit_of[copy].name in faults})
@@ -485,7 +488,7 @@ class Story:
                 client.sendto(b"x", str(self.stage.home.root / "run" / (self.graph.prefix + name)))
             self._wait(lambda: judge.runs(service) or not judge.runs(listener), SLACK_S)
             if not judge.runs(listener):
-                judge.duty[listener] = Duty.CRASHED if judge.has_failed(service) and listener in judge.launched else Duty.FREE
+                judge.duty[listener] = Duty.CRASHED if judge.has_failed(service) and listener in judge.launched and not judge.retried else Duty.FREE
 
     def do_crash(self, name):
         copy = [copy for copy in self.graph.copies(name) if copy.machine == HOME][-1]
