@@ -127,7 +127,9 @@ class Story:
         self.assert_private()
 
     def drain_and_add_staging(self):
+        """Staging starts on one emulated processor, on which a check can then take a minute."""
         self.story.drain()
+        self.first.exec("sed", "-i", "s/scale: 3/scale: 1/; s/^    healthcheck:$/&\\n      timeout: 5m/", "/root/units/compose.yaml").ok()
         self.story.add_staging()
         self.story.fleetctl("destroy", "staging-*").ok()
 
