@@ -213,7 +213,7 @@ class Judge:
         self.duty |= {copy: Duty.FREE for copy, duty in self.duty.items() if duty == Duty.REJECTED}
 
     def allow_lost_lock(self):
-        exclusive = {copy for copy in self.launched if "exclusive" in self.graph.unit_of[copy].words}
+        exclusive = {copy for copy in self.launched | self.running() if "exclusive" in self.graph.unit_of[copy].words}
         self.step.is_cut = True
         self.allow_stop(exclusive)
         self.allow_start(exclusive)
@@ -233,8 +233,9 @@ class Judge:
         step.may_stop |= graph.along(step.may_stop - graph.of_kind(*JOBS))
         step.may_run |= jobs
         # As on plain systemd, a start runs the jobs that it requires; except for the units of an update that has run them.
+        # A unit that the job needs is changed before that.
         step.may_repeat |= {job for copy in starting - jobs for job in graph.pulled([copy]) & graph.of_kind("migration")
-                            if not (job in step.changed and copy in step.changed)}
+                            if not (job in step.changed and copy in step.changed) or graph.needs(job) & step.changed}
         if verb in ("apply", "deploy"):
             step.may_stop -= graph.of_kind(*JOBS)
             for copy in self.duty:
