@@ -68,7 +68,7 @@ static bool is_systemd(const char *command) {
 }
 
 /* Has some process of the unit not executed its program yet? "(sd-pam)" does not count: it is systemd's
- * helper for PAMName=, and keeps that name. One in brackets has ended, and systemd has yet to see how. */
+ * helper for PAMName=, and keeps that name. One in brackets has ended, unnoticed so far. */
 static bool is_preparing(sd_bus_message *reply) {
         const char *command = NULL;
         size_t n_processes = 0;
