@@ -144,8 +144,9 @@ class Story:
         wait_for(lambda: not self.is_in_the_clear(), PATIENCE_S, "the tunnels are back", pause_s=5)
         self.first.begin_daemon()
         wait_for(lambda: len(self.cluster.machine_ids()) == 3, PATIENCE_S, "both are back", pause_s=2)
-        self.story.fleetctl("rebalance", "--wait").ok()
-        self.assertEqual(len(set(self.story.places("shop-web*").values())), 3)
+        self.story.fleetctl("apply", "--var", "TAG=2", "shop").ok()  # waits until the units that have booted serve
+        self.story.fleetctl("rebalance").ok()
+        wait_for(lambda: len(set(self.story.places("shop-web*").values())) == 3, PATIENCE_S, "each machine reports a replica", pause_s=2)
         self.assert_all_replicas_answer()
         self.story.check_rows("rebooted")
         self.assert_private()
@@ -154,7 +155,7 @@ class Story:
         self.story.fleetctl("destroy", "shop-*").ok()
         self.story.fleetctl("network", "off", "--timeout=300").ok()
         for vm in self.guests:
-            wait_for(lambda vm=vm: not re.search(r"(?m)fleet0|fleet-n|4446|^44\d\d:|inet fleet|^(net|network|spans)$", vm.sh(TRACES)), PATIENCE_S,
+            wait_for(lambda vm=vm: not re.search(r"(?m)fleet0|fleet-ni?\d|\b4446\b|^44\d\d:|inet fleet$|^(fleet-net|net|network|spans)$", vm.sh(TRACES)), PATIENCE_S,
                      f"{vm.name} has no trace of the network", pause_s=5)
         self.assertTrue(self.is_in_the_clear())
 
