@@ -2,6 +2,7 @@
 """Renewal by fleetd, and `fleetd replace-authorities`. The authority itself is tested in tests/unit/pki."""
 
 import re
+import time
 
 from harness import service, wait_for
 from joined import PKI, JoinedTest
@@ -24,6 +25,7 @@ class Authorities(JoinedTest):
 
     def test_replacing_them_touches_no_unit(self):
         m1, m2 = self.machines
+        joined_s = int(time.time())
         units = {f"on-{m.name}.service": service(fleet_lines=[f"MachineID={m.id}", "Exclusive=true"]) for m in self.machines}
         self.cluster.start(units).ok()
         pids = [m.active_services(units) for m in self.machines]
@@ -32,6 +34,7 @@ class Authorities(JoinedTest):
         self.assertIn("does not hold the authorities", m2.exec("fleetd", "replace-authorities").err)
         self.assertIn("nothing to finish", m1.exec("fleetd", "replace-authorities", "--finish").err)
 
+        wait_for(lambda: int(time.time()) > joined_s, what="the second of the first join is over")  # keys have no finer times
         command = re.search(r"fleetd join .*", m1.exec("fleetd", "replace-authorities", timeout_s=180).ok()).group().split()
         wait_for(lambda: self.opens_store(m2, "/root/former"), 60, "a machine that has not joined again can still connect")
         self.assertIn(f"Has not joined again: {m2.name}", m1.exec("fleetd", "replace-authorities", "--finish").err)
