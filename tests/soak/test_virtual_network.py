@@ -36,6 +36,7 @@ FIREWALLD = """echo '<zone><interface name="eth0"/><service name="fleet"/><port 
     systemctl enable --now firewalld"""
 UFW = """ufw allow ssh; ufw allow fleet; ufw allow in on eth0 to any port 7000; ufw --force enable; systemctl enable ufw"""
 TRACES = "ip -o link; ip -4 rule; ip -6 rule; ip route show table all; nft list tables; ls /var/lib/fleet /run/fleet; ps -eo comm | grep ^fleet"
+OF_THE_NETWORK = r"(?m)fleet0|fleet-ni?\d|\b4446\b|^44\d\d:|inet fleet$|^(fleet-net|net|network|spans)$"
 
 
 class Guest(VirtualMachine):
@@ -155,7 +156,7 @@ class Story:
         self.story.fleetctl("destroy", "shop-*").ok()
         self.story.fleetctl("network", "off", "--timeout=300").ok()
         for vm in self.guests:
-            wait_for(lambda vm=vm: not re.search(r"(?m)fleet0|fleet-ni?\d|\b4446\b|^44\d\d:|inet fleet$|^(fleet-net|net|network|spans)$", vm.sh(TRACES)), PATIENCE_S,
+            wait_for(lambda vm=vm: not re.search(OF_THE_NETWORK, vm.sh(TRACES)), PATIENCE_S,
                      f"{vm.name} has no trace of the network", pause_s=5)
         self.assertTrue(self.is_in_the_clear())
 
