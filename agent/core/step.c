@@ -247,11 +247,16 @@ static void op_try_again(AgentOp *op, const char *why) {
         op_abandon(op);
 }
 
-/* A connection cancels the stop of a socket's service that has just exited. For new content that is as
- * good as a connection right after the stop: the service is restarted once it is loaded. */
+/* A start cancels the stop of a unit that is not held (hold.c): a connection that of a socket's service,
+ * and the restart of a unit that needs a socket or timer that of the latter. For new content that is as
+ * good as a start right after the stop, which the next decision deals with. */
 static bool op_may_be_cancelled(const AgentOp *op) {
-        return op->step == AGENT_STEP_STOP && agent_assignment(op->unit) &&
-               op->unit->assignment.starts_once && !agent_unit_has_content(op->unit);
+        const AgentUnit *unit = op->unit;
+
+        return op->step == AGENT_STEP_STOP && agent_assignment(unit) &&
+               !agent_unit_has_content(unit) &&
+               (unit->assignment.starts_once ||
+                (agent_unit_is_trigger(unit) && !unit->was_stopped));
 }
 
 void agent_op_on_host(HostRequest *request, int status, const char *why) {

@@ -13,6 +13,7 @@
 #include "lib/unit/active-state.h"
 
 static const char why_lost[] = "its machine was lost during the update";
+static const char why_due[] = "waits until fleet has started another unit";
 static const char why_stale[] = "waits for systemd on its machine, which does not answer";
 
 bool wait_why_is_silence(const char *why) {
@@ -152,7 +153,7 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state,
         }
         /* A unit that was taken down for another one is judged when its next start has a result. */
         if (due_is_pending(state->due.state) && !state->is_stale && !state->is_provisional) {
-                *ret_why = state->due.state == DUE_REQUEST ? due_to_text(DUE_REQUEST) : NULL;
+                *ret_why = state->due.state == DUE_REQUEST ? why_due : NULL;
                 return *ret_why ? WAIT_HELD_UP : WAIT_PENDING;
         }
         if (state->why) {

@@ -268,14 +268,23 @@ static bool may_be_delayed(const Change *change) {
                (change->current->options && endpoint_has_ports(change->current->options));
 }
 
+/* The agent replaces a socket or timer in several steps, and only its own service waits for these. */
+static bool activates_other(const Rollout *rollout, const Step *trigger, const Step *step) {
+        _cleanup_(freep) char *activated = NULL;
+
+        must(unit_activates(trigger->change->file, trigger->change->name, &activated));
+        return activated && rollout_find_step(rollout, activated) != step;
+}
+
 /* Will systemd keep the order of the two steps if they are sent together? It orders only queued jobs,
  * so the earlier unit's job must not arrive late. If that unit is down and gets new content, its job is
  * queued only after the load, and the stop of a running `step` does not wait long for that. */
-static bool keeps_order(const Step *step, const Step *earlier) {
+static bool keeps_order(const Rollout *rollout, const Step *step, const Step *earlier) {
         const bool is_late = !health_is_up(earlier->health) && earlier->health != HEALTH_STARTING &&
                              earlier->change->kind == CHANGE_CONTENT;
 
         return start_on_one_machine(step, earlier) && !may_be_delayed(earlier->change) &&
+               !activates_other(rollout, earlier, step) &&
                (!is_late || !health_is_up(step->health));
 }
 
@@ -316,7 +325,7 @@ static void find_ties(const Rollout *rollout, Step *step) {
 
         FOREACH_IN_ARRAY (Dependency, dependency, step->dependencies, step->n_dependencies) {
                 dependency->is_tied = !dependency->is_awaited && !dependency->is_stopped &&
-                                      keeps_order(step, dependency->step);
+                                      keeps_order(rollout, step, dependency->step);
                 dependency->step->has_ties |= dependency->is_tied;
                 if (dependency->is_tied || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
                         step->dependencies[n_kept++] = *dependency;
