@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/turn/turn.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {
@@ -127,6 +128,16 @@ static bool keeps_waiting(const Change *change) {
         return change->held_at && change->options.starts_first;
 }
 
+/* Other content for a failed copy is a restart, because a mere start would not restart the units that
+ * need this one, and podman cannot replace a container while another is in its network. */
+static bool restarts_when_failed(const Step *step) {
+        const Change *change = step->change;
+
+        return change->kind == CHANGE_CONTENT && step->has_running_users &&
+               change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
+               !change->is_global;
+}
+
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) {
         const Change *change = step->change;
         const bool has_content = change_brings_content(change) &&
@@ -154,12 +165,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
 
         if (change->kind != CHANGE_SET && !unit.restart)
                 unit.desired_state = job_state_to_string(change->desired);
-        /* Restart, because a mere start would not restart the units that need this one, and podman
-         * cannot replace a container while another is in its network. */
-        if (change->kind == CHANGE_CONTENT && step->has_running_users &&
-            health_is_failing(health) && change->workload == WORKLOAD_SERVICE &&
-            change->desired == JOB_STATE_LAUNCHED && !change->is_global)
-                unit.restart = true;
+        unit.restart |= health_is_failing(health) && restarts_when_failed(step);
         if (policy->order == ROLLOUT_BY_DEPENDENCIES)
                 unit.replaces = change->kind == CHANGE_CREATE && !has_content ? change->becomes
                                                                               : change->replaces;
@@ -203,9 +209,24 @@ static bool takes_no_turn_as_loaded(const Step *step, const RolloutPolicy *polic
                unit_desired(change->current) != JOB_STATE_LAUNCHED;
 }
 
+/* A service that a job has stopped stays down until the update reaches it (rule 3), even if it has its
+ * content already. */
+static bool may_await_request(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
+        if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED ||
+            change->is_global)
+                return false;
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (step_is_gate(dependency->step, policy) && step_is_requested(dependency->step))
+                        return true;
+        return false;
+}
+
 static void request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
-        const bool needs_request = change->kind != CHANGE_NONE && change->kind != CHANGE_AWAIT;
+        const bool needs_request = change->kind == CHANGE_AWAIT ? may_await_request(step, policy)
+                                                                : change->kind != CHANGE_NONE;
         Unit unit = step_request(step, policy, step->health);
 
         /* Fail if another request came in since the snapshot: it may have begun a run, or started a
@@ -410,6 +431,8 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
         const Unit unit = {
                 .name = change->name,
                 .options = step->former,
+                .restart = step->failure == WAIT_END_FAILED && step->revert == REVERT_ALL &&
+                           goal == JOB_STATE_LAUNCHED && restarts_when_failed(step),
                 .desired_state = step->revert == REVERT_CONTENT ? NULL : job_state_to_string(goal),
                 .replaces = change->becomes,
                 .by = step->former ? policy->by : NULL,

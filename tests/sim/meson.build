@@ -112,6 +112,7 @@ foreach seed, title : {
   '40521': 'an update keeps what a restart has listed meanwhile',
   '50704': 'a copy that has just started on the broken machine is not the one that is left',
   '91000017': 'a copy that has yet to pass is not stopped while the others are down',
+  '94000171': 'the revert of a proxy that has exited restarts the service beside it',
 }
   test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
 endforeach

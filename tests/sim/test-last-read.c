@@ -133,6 +133,23 @@ START_TEST(test_a_unit_that_a_migration_has_stopped_is_awaited) {
 }
 END_TEST
 
+START_TEST(test_a_unit_with_an_unconfirmed_request_returns_after_the_migration) {
+        Ctl ctl = { 0 };
+
+        begin(1, "", "");
+        site_start(&site, &ctl, "*", "restart db.service");
+        ck_assert(!ctl_wait(&ctl, 1000));
+        ctl_kill(&ctl);
+        ctl_done(&ctl);
+        rig_run_ms(&site.sim.rig, 5000);
+        site_write_file(&site, "migrate.service",
+                        SERVICE "Type=oneshot\n[Unit]\nConflicts=db.service\n");
+        expect_apply(0, "not confirmed healthy yet");
+        ck_assert_uint_eq(sim_running(&site.sim, "db.service"), 1);
+        site_done(&site);
+}
+END_TEST
+
 START_TEST(test_each_broken_machine_fails_one_update) {
         begin(SITE_MACHINES, GLOBAL, NEEDS_DB GLOBAL);
         for (size_t n_broken = 1; n_broken <= 2; n_broken++) {
@@ -163,14 +180,17 @@ START_TEST(test_a_restart_fills_a_free_place) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_no_apply_succeeds_until_the_unit_is_back,
-                                       test_a_slow_unit_is_awaited,
-                                       test_a_unit_that_had_failed_fails_no_command,
-                                       test_only_the_cause_is_blamed,
-                                       test_a_unit_that_a_migration_has_stopped_is_awaited,
+        const TTest *const tests[] = {
+                test_no_apply_succeeds_until_the_unit_is_back,
+                test_a_slow_unit_is_awaited,
+                test_a_unit_that_had_failed_fails_no_command,
+                test_only_the_cause_is_blamed,
+                test_a_unit_that_a_migration_has_stopped_is_awaited,
 
-                                       test_each_broken_machine_fails_one_update,
-                                       test_a_restart_fills_a_free_place };
+                test_a_unit_with_an_unconfirmed_request_returns_after_the_migration,
+                test_each_broken_machine_fails_one_update,
+                test_a_restart_fills_a_free_place
+        };
 
         return tests_run("sim last read", tests, ELEMENTSOF(tests));
 }
