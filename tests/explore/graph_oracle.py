@@ -103,12 +103,21 @@ class Judge:
                 raise Broken("a stop that somebody has asked for stands", copy.unit, f"was started on {copy.machine}")
             elif self.duty[copy] in DOWN:
                 raise Broken("what has failed by itself is not started unasked", copy.unit, f"was started on {copy.machine}")
+            elif self._must_wait(copy, event):
+                raise Broken("a due unit waits for the units that it needs", copy.unit, f"was started on {copy.machine}")
         elif event.what == "stopped" and self.runs(copy) and copy not in self.step.may_stop.union(*self.retried.values()):
             if any(self.has_failed(need) for other in (copy, *self.graph.needs(copy)) for need in self.graph.named(other, "BindsTo")):
                 return  # it had started beside a retry that has failed
             if self.graph.unit_of[copy].kind in ("backup", "rival") and event.time - self.last[copy].time < GAP_S and self.missing():
                 return  # it has begun between the agent's check and its start
             raise Broken("no run is ended" if is_job else "nothing stops that the step does not take along", copy.unit, f"was stopped on {copy.machine}")
+
+    def _must_wait(self, copy, event):
+        """A unit that a run keeps down is stopped, or has a request that stays open."""
+        graph = self.graph
+        runs = {job for job in self.running() & graph.of_kind("backup") if event.time - self.last[job].time > GAP_S}
+        return (copy in self.missing() and copy not in graph.pulled(self.step.asked.union(*self.retried.values()))
+                and bool(graph.needs(copy) & graph.conflicting(runs) & self.launched))
 
     def _judge_run(self, job, event):
         if job in self.step.may_repeat:
