@@ -73,6 +73,11 @@ def _revert_does_not_wait(difference):
     return difference.step.verb == "broken" and difference.kind == "start-order" and difference.units[1].kind == "job"
 
 
+def _stop_is_repeated(difference):
+    return difference.step.verb == "stop" and _only_starts_more(difference) and any(
+        ("machine", "Upholds", difference.units[0].name) in unit.lines for unit in difference.story.units)
+
+
 def _starts_once(difference):
     return difference.kind == "starts" and 0 < len(difference.found) < len(difference.expected) and set(difference.found) == set(difference.expected)
 
@@ -84,6 +89,7 @@ ACCEPTED = {
     "a drop-in of the machine does not wait for a unit that fleet delays": _drop_in_misses_a_late_unit,
     "a unit with StopWhenUnneeded= stops between the turns of others": _unneeded_unit_stops_early,
     "a revert does not wait for a job that the failed start has pulled in": _revert_does_not_wait,
+    "stop tries twice against a drop-in with Upholds=": _stop_is_repeated,
     "a unit starts once where systemctl starts it twice": _starts_once,
 }
 
