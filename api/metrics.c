@@ -14,7 +14,7 @@ enum { METRICS_MAX_BYTES = 2 * 1024 * 1024 };
 constexpr uint64_t METRICS_SPACE_AGE_US = 5 * US_PER_S;
 
 static int append_requests(Buf *out, const Api *api) {
-        static const char *const classes[_API_CLASS_MAX] = {
+        static const char classes[_API_CLASS_MAX][12] = {
                 [API_CLASS_OTHER] = "other",         [API_CLASS_DISCOVERY] = "discovery",
                 [API_CLASS_DOCTOR] = "doctor",       [API_CLASS_EVICTIONS] = "evictions",
                 [API_CLASS_FILES] = "files",         [API_CLASS_MACHINES] = "machines",
@@ -37,7 +37,7 @@ static int append_requests(Buf *out, const Api *api) {
                 for (size_t i = 0; i < API_STATUS_CLASSES && r == 0; i++) {
                         char labels[64];
 
-                        (void)snprintf(labels, sizeof(labels), "{code=\"%zuxx\",route=\"%s\"}",
+                        (void)snprintf(labels, sizeof(labels), "{code=\"%zuxx\",route=\"%.11s\"}",
                                        i + 2, classes[class]);
                         sample.labels = labels;
                         sample.value = (double)api->n_replies[class][i];

@@ -9,7 +9,7 @@
 #include "lib/unit/active-state.h"
 
 const char *agent_step_to_string(AgentStep step) {
-        static const char *const names[_AGENT_STEP_MAX] = {
+        static const char names[_AGENT_STEP_MAX][20] = {
                 [AGENT_STEP_NONE] = "none",       [AGENT_STEP_DONE] = "done",
                 [AGENT_STEP_REPAIR] = "repair",   [AGENT_STEP_LOAD] = "load",
                 [AGENT_STEP_WAIT] = "wait",       [AGENT_STEP_START] = "start",

@@ -199,7 +199,7 @@ static bool wait_report_assignments(WaitUnit *unit) {
 
 /* Evaluate a unit, and report it if there is something to report. */
 static void wait_evaluate(WaitUnit *unit) {
-        static const char *const words[] = {
+        static const char words[][16] = {
                 [WAIT_UNPLACED] = "unplaced",         [WAIT_HELD_UP] = "waiting",
                 [WAIT_REACHED] = "reached",           [WAIT_FAILED] = "failed",
                 [WAIT_UNKNOWN_UNIT] = "unknown-unit",

@@ -110,10 +110,9 @@ static const char *open_store(const Daemon *daemon) {
                        : daemon->connection.endpoint;
 }
 
-/* Returns the etcdctl command with which root reaches the store from this machine; NULL for a built-in
- * store that is not served. The buffer is static, so its pages take memory only after a doctor run. */
-static const char *etcdctl(const Daemon *daemon) {
-        static char text[4 * PATH_MAX];
+/* Makes the etcdctl command with which root reaches the store from this machine; nothing for a built-in
+ * store that is not served. */
+static int format_etcdctl(const Daemon *daemon, Buf *text) {
         const Config *config = daemon->config;
         const char *cafile = daemon->sqlite ? config->store_cafile : config->etcd_cafile,
                    *certfile = daemon->sqlite ? config->store_certfile : config->etcd_certfile,
@@ -124,51 +123,60 @@ static const char *etcdctl(const Daemon *daemon) {
                                          { "user", daemon->sqlite ? "" : config->etcd_username } };
         const char *own = daemon_address(daemon) ?: "127.0.0.1";
         ServeAddress served;
-        int n;
+        int r;
 
         if (!daemon->sqlite)
-                n = snprintf(text, sizeof(text), "etcdctl --endpoints=%s",
-                             daemon->connection.endpoint);
+                r = buf_printf(text, "etcdctl --endpoints=%s", daemon->connection.endpoint);
         else if (config->store_listen.n_items > 0 &&
                  serve_address_parse(config->store_listen.items[0], &served, NULL) == 0)
-                n = snprintf(text, sizeof(text), "etcdctl --endpoints=http%s://%s",
-                             *certfile ? "s" : "",
-                             address_join_port(served.is_loopback || address_is_here(served.host)
-                                                       ? served.host
-                                                       : own,
-                                               served.port)
-                                     .text);
+                r = buf_printf(text, "etcdctl --endpoints=http%s://%s", *certfile ? "s" : "",
+                               address_join_port(served.is_loopback || address_is_here(served.host)
+                                                         ? served.host
+                                                         : own,
+                                                 served.port)
+                                       .text);
         else
-                return NULL;
-        for (size_t i = 0; i < ELEMENTSOF(flags) && (size_t)n < sizeof(text); i++)
+                return 0;
+        for (size_t i = 0; i < ELEMENTSOF(flags) && r == 0; i++)
                 if (*flags[i][1])
-                        n += snprintf(text + n, sizeof(text) - (size_t)n, " --%s=%s", flags[i][0],
-                                      flags[i][1]);
-        return text;
+                        r = buf_printf(text, " --%s=%s", flags[i][0], flags[i][1]);
+        return r;
 }
 
-/* The faults that the proxy units (units/entry) report on this machine, or NULL. A static buffer. */
-static const char *entry_faults(void) {
+static char *make_etcdctl(const Daemon *daemon) {
+        _cleanup_(buf_done) Buf text = buf_make(4 * PATH_MAX);
+
+        return format_etcdctl(daemon, &text) == 0 && text.n_bytes > 0 ? buf_take_string(&text)
+                                                                      : NULL;
+}
+
+/* The faults that the proxy units (units/entry) report on this machine, or NULL. */
+static char *read_entry_faults(void) {
         static const char paths[][48] = { "/run/fleet-entry/faults",
                                           "/run/fleet-entry-certificates/faults" };
-        static char text[ELEMENTSOF(paths) * ENTRY_FAULTS_MAX_BYTES + 1];
-        char *end = text;
+        _cleanup_(buf_done) Buf text = buf_make(ELEMENTSOF(paths) * ENTRY_FAULTS_MAX_BYTES + 1);
 
         for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
                 _cleanup_(freep) char *lines = NULL;
 
                 if (file_read(paths[i], ENTRY_FAULTS_MAX_BYTES, &lines, NULL) == 0)
-                        end = stpcpy(end, lines);
+                        (void)buf_printf(&text, "%s", lines);
         }
-        return end > text ? text : NULL;
+        return text.n_bytes > 0 ? buf_take_string(&text) : NULL;
 }
 
 unsigned daemon_count_entry_faults(void) {
+        _cleanup_(freep) char *faults = read_entry_faults();
         unsigned n = 0;
 
-        for (const char *c = entry_faults(); c && *c; c++)
+        for (const char *c = faults; c && *c; c++)
                 n += *c != '\n' && (c[1] == '\n' || !c[1]);
         return n;
+}
+
+static const char *keep(char **place, char *text) {
+        free(*place);
+        return *place = text;
 }
 
 /* Full is what a copy of data leaves free. The built-in store's disk has a finding of its own. */
@@ -204,8 +212,8 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .state_fault = judged.why,
                 .state_remedy = judged.remedy,
                 .resolver_fault = host_resolver_fault(daemon->host),
-                .entry_faults = entry_faults(),
-                .etcdctl = etcdctl(daemon),
+                .entry_faults = keep(&daemon->status.entry_faults, read_entry_faults()),
+                .etcdctl = keep(&daemon->status.etcdctl, make_etcdctl(daemon)),
                 .lacks_address = address_is_elsewhere(daemon->config->public_ip),
                 .is_host_lost = !host_is_ready(daemon->host),
                 .n_units = is_clone ? stats.n_leaving : stats.n_units,

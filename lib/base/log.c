@@ -13,7 +13,7 @@
 
 size_t log_format(char *ret_line, size_t n_bytes, int priority, const LogSubject *subject,
                   const char *text) {
-        static const char *const names[] = {
+        static const char names[][8] = {
                 "EMERG", "ALERT", "CRIT", "ERROR", "WARN", "NOTICE", "INFO", "DEBUG",
         };
         int n = snprintf(ret_line, n_bytes, "%s %s%s%s\n", names[priority & LOG_PRIMASK],

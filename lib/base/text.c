@@ -54,7 +54,7 @@ uint64_t number_parse(const char *text) {
 }
 
 int boolean_parse(const char *text) {
-        static const char *const words[][2] = {
+        static const char words[][2][6] = {
                 { "0", "1" },        { "no", "yes" }, { "n", "y" },
                 { "false", "true" }, { "f", "t" },    { "off", "on" },
         };

@@ -20,7 +20,7 @@ constexpr uint64_t REFUSED_AT_ONCE_US = 1 * US_PER_S;
 /* Texts that distinguish errors with the same code. */
 static const struct {
         GrpcCode code;
-        const char *text; /* part of grpc-message */
+        char text[40]; /* part of grpc-message */
         int outcome;
 } outcomes_by_text[] = {
         { GRPC_INVALID_ARGUMENT, "request is too large", STORE_E_TOO_LARGE },

@@ -204,7 +204,7 @@ static void on_output(struct evbuffer *buffer, const struct evbuffer_cb_info *in
 /* Our text for what evhttp itself refuses; the last row is for everything else. */
 static const struct {
         int status;
-        const char *phrase, *message;
+        char phrase[28], message[72];
 } refusals[] = {
         { 413, "Request Entity Too Large", "the body is too large, or its chunks are malformed" },
         { 417, "Expectation Failed", "unsupported Expect header" },

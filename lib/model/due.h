@@ -34,5 +34,5 @@ static inline bool due_is_pending(DueState state) {
         return state == DUE_STARTING || state == DUE_REQUEST;
 }
 
-/* A static clause for people, such as "waits for ..."; NULL for DUE_NONE. */
+/* A static clause for people, such as "waits for ..."; "" for DUE_NONE. */
 const char *due_to_text(DueState state);

@@ -12,7 +12,7 @@ static const FieldWord words[_DUE_STATE_MAX] = {
 const FieldWords due_words = { words, _DUE_STATE_MAX, .other = DUE_NEED };
 
 const char *due_to_text(DueState state) {
-        static const char *const texts[_DUE_STATE_MAX] = {
+        static const char texts[_DUE_STATE_MAX][72] = {
                 [DUE_STARTING] = "it is being started again",
                 [DUE_REQUEST] = "it waits until fleet has started another unit",
                 [DUE_RUN] = "it waits for a run that its start would end",
