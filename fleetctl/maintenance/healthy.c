@@ -112,17 +112,24 @@ static void add_remnant(Remnants *remnants, const UnitState *state, const Unit *
                 xstrlist_add(&remnants->unwanted, state->name);
 }
 
-static int list_remnants(Maintenance *maintenance, const char *machine, Remnants *remnants) {
+/* Reads the machine's states, and the units that run there. */
+static int read_running(Maintenance *maintenance, const char *machine, Page *ret_states,
+                        Page *ret_units) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(page_done) Page states = { 0 }, units = { 0 };
-        int r = list_states(maintenance, machine, &states);
+        const int r = list_states(maintenance, machine, ret_states);
 
-        for (size_t i = 0; r == 0 && i < states.n_states; i++)
-                if (runs_on(&states.states[i], machine))
-                        xstrlist_add(&names, states.states[i].name);
-        if (r == 0 && names.n_items > 0)
-                r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &names },
-                                     &units);
+        for (size_t i = 0; r == 0 && i < ret_states->n_states; i++)
+                if (runs_on(&ret_states->states[i], machine))
+                        xstrlist_add(&names, ret_states->states[i].name);
+        return names.n_items == 0 ? r
+                                  : maintenance_list(maintenance, LIST_UNITS,
+                                                     (ListScope){ .units = &names }, ret_units);
+}
+
+static int list_remnants(Maintenance *maintenance, const char *machine, Remnants *remnants) {
+        _cleanup_(page_done) Page states = { 0 }, units = { 0 };
+        const int r = read_running(maintenance, machine, &states, &units);
+
         FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
                 if (r == 0 && runs_on(state, machine))
                         add_remnant(remnants, state, page_find_unit(&units, state->name));
@@ -146,4 +153,43 @@ int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadli
         } while (r == 0 && n_left > 0 && !deadline_has_passed(&end) &&
                  maintenance_pause(maintenance, &deadline));
         return r;
+}
+
+/* `unit` is NULL if it was destroyed. */
+static bool is_run(const UnitState *state, const Unit *unit) {
+        if (!unit || !unit->options)
+                return false;
+        return unit_runs_once(unit->options) || (!streq_optional(unit->desired_state, "launched") &&
+                                                 !unit_remains_after_exit(unit->options) &&
+                                                 unit_relations_have_trigger(&state->relations));
+}
+
+/* Returns 1, with a message, if there is a run. Names those that are not in `named` yet. */
+static int check_runs(Maintenance *maintenance, const char *machine, StrList *named) {
+        _cleanup_(page_done) Page states = { 0 }, units = { 0 };
+        int r = read_running(maintenance, machine, &states, &units);
+
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states) {
+                if (r < 0 || !runs_on(state, machine) ||
+                    !is_run(state, page_find_unit(&units, state->name)))
+                        continue;
+                if (!strlist_has(named, state->name))
+                        text_print_line(stdout, "Waiting for %s to end its run", state->name);
+                xstrlist_add_once(named, state->name);
+                r = diag_set(
+                        &maintenance->diag, 1,
+                        "%s has not ended its run; repeat the command later, or end the run with --force",
+                        state->name);
+        }
+        return r;
+}
+
+int healthy_await_runs(Maintenance *maintenance, const char *machine, Deadline end) {
+        _cleanup_(strlist_done) StrList named = { 0 };
+        int r;
+
+        do
+                r = check_runs(maintenance, machine, &named);
+        while (r > 0 && maintenance_pause(maintenance, &end));
+        return r > 0 ? -ETIMEDOUT : r;
 }

@@ -102,6 +102,10 @@ void remnants_done(Remnants *remnants);
 [[nodiscard]] int healthy_await_remnants(Maintenance *maintenance, const char *machine,
                                          Deadline end, Remnants *remnants);
 
+/* Wait until no oneshot runs on the machine, nor a service that a timer or path has started.
+ * -ETIMEDOUT at `end`. */
+[[nodiscard]] int healthy_await_runs(Maintenance *maintenance, const char *machine, Deadline end);
+
 /* --- moves.c: follows the leader's progress with an operation, and prints each unit's moves. */
 
 /* The outcome of moves_follow(). */

@@ -89,17 +89,21 @@ static const char *why_left_out(const Maintenance *maintenance, const RebootTurn
 
 static int drain_machine(Maintenance *maintenance, const RebootTurn *turn) {
         const OperationSpec drain = drain_of(maintenance, turn->id);
+        const Deadline deadline = moves_deadline(maintenance);
         MoveTally moves;
         int r = operations_request(&maintenance->operations, &drain, &maintenance->diag);
 
         if (r < 0)
                 return r;
         text_print_line(stdout, "Machine %s is being drained", turn->name.text);
-        r = moves_follow(maintenance, &drain, moves_deadline(maintenance), &moves);
-        if (r == 0 && moves.n_troubled > 0 && !maintenance->options->force)
+        r = moves_follow(maintenance, &drain, deadline, &moves);
+        if (r != 0 || maintenance->options->force)
+                return r;
+        if (moves.n_troubled > 0)
                 return diag_set(&maintenance->diag, -EBUSY,
                                 "not all of its units run elsewhere; --force reboots it anyway");
-        return r;
+        /* The drain has waited only for the runs of the units that have moved. */
+        return healthy_await_runs(maintenance, turn->id, deadline);
 }
 
 /* Tells the machine to reboot. The API refuses if another member of the store has gone down, during the

@@ -62,6 +62,22 @@ class Reboots(MaintenanceTest):
         self.assertEqual(self.drained(), ["m1"])
         self.fleetctl("undrain m1")
 
+    def test_a_pinned_job_ends_its_run_before_the_reboot(self):
+        m1 = self.machines[0]
+        pinned = f"[X-Fleet]\nMachineID={m1.id}\n"
+        run = "/bin/sh -c 'touch /var/lib/began; until test -e /run/go; do sleep 0.1; done; touch /var/lib/ended'"
+        self.desk.put_unit("report.service", f"[Service]\nExecStart={run}\n{pinned}")
+        self.desk.fleetctl("load", "report.service").ok()
+        self.cluster.start({"report.timer": f"[Timer]\nOnActiveSec=1ms\nAccuracySec=1ms\n{pinned}"}).ok()
+        wait_for((m1.root / "var/lib/began").exists, 20, "the run begins")
+
+        self.assertIn("report.service has not ended its run", self.fleetctl("reboot --timeout=3 m1", 1))
+        self.assert_reboots(0, 0, 0)
+        (m1.root / "run/go").touch()
+        self.fleetctl("reboot --healthy-for=0 m1")
+        self.assert_reboots(1, 0, 0)
+        self.assertTrue((m1.root / "var/lib/ended").exists())
+
     def test_a_unit_returns_from_where_its_condition_fails(self):
         self.fleetctl("drain m[23]")
         self.cluster.start({"choosy.service": "[Unit]\nConditionHost=m1\n" + service()}).ok()

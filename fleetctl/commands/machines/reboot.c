@@ -119,7 +119,8 @@ static const Flag rows[] = {
         { .name = "only-if-needed",
           .help = "Only machines that have /run/reboot-required",
           FLAG_SETS(only_if_needed) },
-        FORCE_FLAG("Reboot a machine even if some of its units cannot move"),
+        FORCE_FLAG(
+                "Reboot a machine even if some of its units cannot move, or a job that stays is running"),
         TIMEOUT_FLAG("900",
                      "How long a machine may take to drain, to come back, and to run its units"),
         HEALTHY_FOR_FLAG("2", "How long these units must keep running"),
@@ -136,11 +137,11 @@ const Command cmd_reboot = {
         .summary = "Reboot machines one after the other, each drained first",
         .description = "Drains a machine, reboots it, waits until it is back and the units\n"
                        "that stayed on it run again, undrains it, and takes the next.\n"
-                       "Global and pinned units go down with their machine; any other unit\n"
-                       "that cannot move stops the command, as does a machine that does\n"
-                       "not come back. Called again, it resumes where it stopped, and\n"
-                       "reboots no machine twice. A machine that was drained by hand stays\n"
-                       "drained.\n"
+                       "Global and pinned units go down with their machine, jobs only after\n"
+                       "their run. Any other unit that cannot move stops the command, as\n"
+                       "does a machine that does not come back. Called again, it resumes\n"
+                       "where it stopped, and reboots no machine twice. A machine that was\n"
+                       "drained by hand stays drained.\n"
                        "\n"
                        "MACHINE is as for drain. The machine with the built-in store comes\n"
                        "last, and only if it is named without a pattern.\n"

@@ -147,15 +147,13 @@ void rollout_find_dependents(Rollout *rollout, const Page *states) {
 
 /* --- whether a copy has returned --- */
 
-/* Not for a oneshot, nor for what a timer or a path starts. systemd orders that after its activator. */
+/* Not for a oneshot, nor for what a timer or a path starts. */
 static bool keeps_running(const Unit *unit, const UnitState *state) {
-        const char *after = state && state->relations.after ? state->relations.after : "";
-
         if (unit_runs_once(unit->options) || unit_is_remaining_oneshot(unit->options) ||
             quadlet_is_resource(quadlet_kind(unit->name)))
                 return false;
         return unit_desired(unit) == JOB_STATE_LAUNCHED ||
-               (state && !strstr(after, ".timer") && !strstr(after, ".path"));
+               (state && !unit_relations_have_trigger(&state->relations));
 }
 
 /* Has neither this command nor another one stopped the unit? */

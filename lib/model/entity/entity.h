@@ -122,6 +122,12 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
         return relations->needs || relations->after || relations->before;
 }
 
+/* Does a timer or a path start the unit? systemd orders it after these. */
+static inline bool unit_relations_have_trigger(const UnitRelations *relations) {
+        return relations->after &&
+               (strstr(relations->after, ".timer") || strstr(relations->after, ".path"));
+}
+
 /* Why a unit is down, as the API shows it. The agent derives it from DueRecord. */
 typedef enum StopCause {
         STOP_CAUSE_UNKNOWN,
