@@ -301,9 +301,11 @@ DueState agent_conflict_state(const AgentUnit *unit) {
         return waits_for(unit, OBSTACLE_SERVICE) ? DUE_CONFLICT : DUE_RUN;
 }
 
-AgentConflict agent_check_start(AgentUnit *unit) {
-        (void)conflicts_filter(unit, AGENT_STEP_START);
-        return agent_conflict_of_start(unit);
+AgentConflict agent_check_step(AgentUnit *unit, AgentStep step) {
+        if (conflicts_filter(unit, step) == step)
+                return AGENT_CONFLICT_NONE;
+        return check_of(unit) && check_of(unit)->stage == STAGE_WAITING ? AGENT_CONFLICT_FOUND
+                                                                        : AGENT_CONFLICT_UNKNOWN;
 }
 
 static void conflicts_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {

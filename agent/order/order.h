@@ -33,8 +33,8 @@ AgentConflict agent_conflict_of_start(const AgentUnit *unit);
 /* DUE_RUN or DUE_CONFLICT if the unit's start waits for what it would stop; else DUE_NONE. */
 DueState agent_conflict_state(const AgentUnit *unit);
 
-/* Like agent_conflict_of_start(), and asks systemd if that is unknown. The answer marks the unit. */
-AgentConflict agent_check_start(AgentUnit *unit);
+/* Would the step end a run? Asks systemd if that is unknown. The answer marks the unit. */
+AgentConflict agent_check_step(AgentUnit *unit, AgentStep step);
 
 /* Is the unit down, and does its own WaitFor= delay its start, or is it about to? Then returns the
  * reason, which may be empty, and is borrowed until the next decision; else NULL (order/wait-for.c). */

@@ -5,8 +5,8 @@
  * update wait a moment for the units whose content is still being fetched or loaded. Then the host
  * gets all these requests in one turn, and hands them to systemd as one batch.
  *
- * The units that start later rely on a start that is gathered (after.c), so nothing may defer it any
- * more. That is why it is checked for conflicts before it is gathered. */
+ * A step that is deferred after its release misses the batch, and the units that start later rely on a
+ * start that is gathered (after.c). That is why each is checked for conflicts before it is gathered. */
 
 #include "agent/copies/wait.h"
 #include "agent/core/step.h"
@@ -120,8 +120,8 @@ static void together_planned(AgentUnit *unit, AgentStep step) {
 }
 
 /* The batch waits for systemd's answer, but not for the end of a run. */
-static bool awaits_conflicts(AgentUnit *unit) {
-        const AgentConflict conflict = agent_check_start(unit);
+static bool awaits_conflicts(AgentUnit *unit, AgentStep step) {
+        const AgentConflict conflict = agent_check_step(unit, step);
 
         if (conflict == AGENT_CONFLICT_UNKNOWN)
                 await_load(unit);
@@ -135,7 +135,7 @@ static AgentStep together_filter(AgentUnit *unit, AgentStep step) {
 
         if (!goes_with_others(unit, step))
                 return step;
-        if (step == AGENT_STEP_START && is_plain(unit) && awaits_conflicts(unit))
+        if (is_plain(unit) && awaits_conflicts(unit, step))
                 return AGENT_STEP_DEFER;
         if (*gathering_of(unit) == GATHERING_STARTS)
                 return step;
