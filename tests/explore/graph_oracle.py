@@ -206,7 +206,7 @@ class Judge:
             self.step.may_repeat |= along & graph.of_kind("setup")
             self.duty |= dict.fromkeys({copy} | along & self.lacking, Duty.FREE)  # systemd restarts them, not fleet
         else:
-            is_by_itself = copy in self.step.passed and self._needs(copy) - graph.of_kind(*JOBS) <= self.step.passed and not self.retried
+            is_by_itself = copy in self.step.passed and self._is_by_itself(copy, self.step.passed)
             self.duty[copy] = Duty.CRASHED if is_by_itself and copy in self.launched else Duty.FREE
 
     def allow_boot(self):
@@ -257,6 +257,16 @@ class Judge:
         graph = self.graph
         needs = set(graph.copies(graph.unit_of[copy].name)) - {copy} if graph.is_socket(copy) else graph.needs(copy)
         return needs.union(*(self._needs(need) for need in needs if graph.is_socket(need)))
+
+    def _depends_on(self, copy):
+        """Also on what the service of a socket needs."""
+        needs = self._needs(copy)
+        return needs.union(*(self._depends_on(need) for need in needs if self.graph.is_activated(need)))
+
+    def _is_by_itself(self, copy, sound):
+        """Was all well with the units that it depends on? The service of a socket may be idle."""
+        return not self.retried and all(need in sound or (self.graph.is_activated(need) and not self.runs(need) and not self.has_failed(need))
+                                        for need in self._depends_on(copy) - self.graph.of_kind(*JOBS))
 
     def judge_success(self, is_current, is_named):
         """The command has just exited with 0. `is_current(copy, version)` says whether that version is the goal's."""
@@ -342,7 +352,7 @@ class Judge:
             needs = graph.needs(copy) - graph.of_kind(*JOBS)
             if copy not in failed and graph.pulled([copy]) & needs & failed:
                 self.duty[copy] = Duty.RUN
-            elif copy in failed and step.verb and needs <= step.passed - step.asked and not self.retried:
+            elif copy in failed and step.verb and self._is_by_itself(copy, step.passed - step.asked):
                 self.duty[copy] = Duty.REJECTED
 
     def accept_gap(self, killed_at):

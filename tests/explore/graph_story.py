@@ -322,7 +322,8 @@ class Story:
                 judge.judge_order(is_current)
                 judge.owe_repaired(renewed)
         elif step.verb == "deploy" and ((step.goal & judge.launched) - judge.running() or any(
-                self.graph.is_activated(copy) and judge.has_failed(copy) for copy in step.changed)):
+                is_current(copy, judge.last[copy].version) if judge.runs(copy) else self.graph.is_activated(copy) and judge.has_failed(copy)
+                for copy in step.changed)):
             judge.retried[set_name] = step.may_stop | step.asked
 
     def _give_fault(self, name, part, fault):
