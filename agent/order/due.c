@@ -62,6 +62,12 @@ static bool was_stopped(const AgentUnit *unit) {
                !unit_file_is_true(file, "Unit", "StopWhenUnneeded");
 }
 
+/* A job has also failed if its run was stopped: the start that pulls it in would repeat that. */
+static bool has_failed(const AgentUnit *unit) {
+        return !unit->assignment.has_run &&
+               (agent_has_crashed(unit) || (unit->job_kind != AGENT_JOB_NONE && unit->why));
+}
+
 static DueCopy copy_of_other(const AgentUnit *unit) {
         if (is_busy(unit))
                 return DUE_COPY_BUSY;
@@ -75,8 +81,7 @@ static DueCopy copy_of_other(const AgentUnit *unit) {
                 return is_pausing(agent_due(unit)) ? DUE_COPY_FAILED : DUE_COPY_IDLE;
         if (was_stopped(unit))
                 return DUE_COPY_STOPPED;
-        return agent_has_crashed(unit) && !unit->assignment.has_run ? DUE_COPY_FAILED
-                                                                    : DUE_COPY_IDLE;
+        return has_failed(unit) ? DUE_COPY_FAILED : DUE_COPY_IDLE;
 }
 
 static DueState first_of(DueState a, DueState b) {

@@ -140,6 +140,26 @@ START_TEST(test_a_failed_need_is_not_pulled_in_and_the_mark_outlasts_fleetd) {
 }
 END_TEST
 
+START_TEST(test_a_job_whose_run_was_stopped_is_not_pulled_in) {
+        Sim sim;
+
+        set_up_pair(&sim, NEEDS_DB "Requires=migrate.service\n");
+        set_row(&sim, job, migration, JOB_STATE_LAUNCHED, 1);
+        run_s(&sim, 5);
+        expect_back(&sim);
+        set_row(&sim, db, broken, JOB_STATE_LAUNCHED, 2);
+        put_row(&sim, job, migration, JOB_STATE_LAUNCHED, 2, "");
+        rig_run_ms(&sim.rig, 500);
+        fake_machine_unit_stop(sim.machines[0].fake, job);
+        update_db(&sim, 3);
+        run_s(&sim, 60);
+        expect_state(&sim, web, "\"due\":\"need\"");
+        set_row(&sim, job, migration, JOB_STATE_LAUNCHED, 3);
+        expect_back(&sim);
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_a_stopped_need_is_not_pulled_in) {
         Sim sim;
 
@@ -351,6 +371,7 @@ int main(void) {
                 test_plans,
                 test_the_mark_is_stored_before_the_answer_and_ends_when_the_unit_has_passed,
                 test_a_failed_need_is_not_pulled_in_and_the_mark_outlasts_fleetd,
+                test_a_job_whose_run_was_stopped_is_not_pulled_in,
                 test_a_stopped_need_is_not_pulled_in,
                 test_a_unit_that_keeps_failing_is_retried_until_it_gets_a_request,
                 test_a_stop_by_hand_after_its_return_stands,
