@@ -60,6 +60,7 @@ class Judge:
         self.last = {}  # copy -> its last event
         self.outlast_s = {}  # copy -> how long its last run took, if that has ended in a crash
         self.finished = set()  # (job, version)
+        self.unfinished = set()  # jobs that a failed command may have requested, and that have not finished since
         self.log = []
         self.step = Step()
         self._n_read = 0
@@ -138,6 +139,7 @@ class Judge:
         self.last[copy] = event
         if event.what == "finished":
             self.finished.add((copy, event.version))
+            self.unfinished.discard(copy)
         if event.what == "defective" and not (copy in step.running and copy in step.changed and not step.is_cut):
             self.duty[copy] = Duty.FREE  # there is no former version to which it must return
         if event.what == "failed" and copy in step.asked:
@@ -369,7 +371,7 @@ class Judge:
 
     def is_hindered(self, copy):
         graph = self.graph
-        if any(self.has_failed(need) if graph.unit_of[need].kind in JOBS else not self.runs(need) for need in graph.needs(copy)):
+        if any(self.has_failed(need) or need in self.unfinished if graph.unit_of[need].kind in JOBS else not self.runs(need) for need in graph.needs(copy)):
             return True
         if graph.is_socket(copy):
             return any(self.has_failed(service) or self.is_hindered(service) for service in self._needs(copy))

@@ -297,6 +297,8 @@ class Story:
             if step.verb == "apply":  # its next owner restarts what is down, and a request ends a mark
                 judge.duty |= dict.fromkeys(step.goal & step.copies_with(*FAILURES) - judge.running(), Duty.FREE)
         judge.note_causes()
+        if code != 0:
+            judge.unfinished |= (step.goal & self.graph.of_kind("migration")) - step.copies_with("finished")
         if code == 0:
             for copy in step.goal & judge.launched & (step.running | judge.running() | step.copies_with("began")):
                 judge.duty[copy] = Duty.FREE if copy in step.copies_with(*FAILURES) else Duty.RUN
@@ -483,13 +485,15 @@ class Story:
     def do_connect(self, name):
         judge, (listener, service) = self.judge, self.graph.copies(name)
         if judge.runs(listener) and not judge.runs(service):
+            may_be_due = judge.has_failed(service)
             judge.allow_start([service])
             judge.allow_stop([listener])
             with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as client:
                 client.sendto(b"x", str(self.stage.home.root / "run" / (self.graph.prefix + name)))
             self._wait(lambda: judge.runs(service) or not judge.runs(listener), SLACK_S)
             if not judge.runs(listener):
-                judge.duty[listener] = Duty.CRASHED if judge.has_failed(service) and listener in judge.launched and not judge.retried else Duty.FREE
+                stays_down = judge.has_failed(service) and listener in judge.launched and not (judge.retried or may_be_due)
+                judge.duty[listener] = Duty.CRASHED if stays_down else Duty.FREE
 
     def do_crash(self, name):
         copy = [copy for copy in self.graph.copies(name) if copy.machine == HOME][-1]

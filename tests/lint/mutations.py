@@ -57,7 +57,7 @@ def read_mutations(root):
 
 
 def read_seeds(root):
-    """Return name -> the seed with which UPDATES finds that mutation."""
+    """Return name -> the seed or script with which UPDATES finds that mutation."""
     path = Path(root) / SEEDS
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     return dict(line.split() for line in lines if line and not line.startswith("#"))
