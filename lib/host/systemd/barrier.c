@@ -84,9 +84,11 @@ struct SystemdBatch {
         HostSystemd *host;
         BarrierName starts, stops; /* names of the two barriers; empty if not needed */
         size_t n_ops;              /* number of operations whose jobs systemd does not have yet */
+        size_t n_early;            /* of those, the ones that the starts in `ops` wait for */
         List ops;                  /* SystemdOp.node; those that have not begun */
-        ListNode node;             /* in HostSystemd.batches, until `stops` has started */
-        sd_bus_slot *slot;         /* owned; the call that starts `stops`, or NULL */
+        ListNode
+                node; /* in HostSystemd.batches until `stops` has started; later in `late_batches` */
+        sd_bus_slot *slot; /* owned; the call that starts `stops`, or NULL */
 };
 
 /* Barriers */
@@ -470,12 +472,39 @@ static void begin_ops(List *ops) {
         }
 }
 
+static bool op_is_early(const SystemdOp *op) {
+        return op->base.verb != HOST_VERB_START;
+}
+
+static bool op_restarts(const SystemdOp *op) {
+        return op_stops(op) && (op->base.verb == HOST_VERB_RESTART ||
+                                systemd_is_held(op->base.request->host, host_op_name(&op->base)));
+}
+
+/* No barrier delays the units that a start pulls in. So the starts wait until systemd has the restarts,
+ * which would end these units again. */
+static void batch_begin(SystemdBatch *batch) {
+        List early = { 0 };
+
+        if (count_ops(&batch->ops, op_restarts) == 0) {
+                begin_ops(&batch->ops);
+                return;
+        }
+        FOREACH_IN_LIST_SAFE (SystemdOp, op, &batch->ops, node)
+                if (op_is_early(op)) {
+                        list_remove(&op->node);
+                        list_append(&early, &op->node);
+                        batch->n_early++;
+                }
+        begin_ops(&early);
+}
+
 /* Called when the barrier for the stops has started, or failed to: begins the batch's operations. */
 static void batch_continue(SystemdBatch *batch) {
         list_remove(&batch->node);
         batch->slot = sd_bus_slot_unref(batch->slot);
         stop(batch->host, batch->stops.text, "replace");
-        begin_ops(&batch->ops);
+        batch_begin(batch);
 }
 
 static int on_stops_asked(sd_bus_message *reply, void *userdata, sd_bus_error *) {
@@ -528,9 +557,12 @@ void systemd_batch_add(SystemdOp *op, SystemdThen then) {
 
 /* Without memory, the operations begin without barriers. */
 void systemd_batch_flush(HostSystemd *host) {
-        const ListNode *first = list_first(&host->to_batch);
+        const ListNode *first;
         SystemdBatch *batch = NULL;
 
+        for (ListNode *node; (node = list_pop(&host->late_batches));)
+                begin_ops(&container_of(node, SystemdBatch, node)->ops);
+        first = list_first(&host->to_batch);
         if (first && list_next(&host->to_batch, first))
                 batch = calloc(1, sizeof(*batch));
         if (!batch) {
@@ -547,7 +579,7 @@ void systemd_batch_flush(HostSystemd *host) {
         if (count_ops(&batch->ops, op_starts) > 0)
                 batch_delay_starts(batch);
         if (count_ops(&batch->ops, op_stops) < 2 || batch_delay_stops(batch) < 0)
-                begin_ops(&batch->ops);
+                batch_begin(batch);
 }
 
 static void barrier_kill(HostSystemd *host, const BarrierName *barrier) {
@@ -563,6 +595,10 @@ static void barrier_kill(HostSystemd *host, const BarrierName *barrier) {
 void systemd_batch_leave(HostSystemd *host, SystemdOp *op) {
         SystemdBatch *batch = TAKE(op->batch);
 
+        if (batch && batch->n_early > 0 && op_is_early(op) && --batch->n_early == 0 && host->bus) {
+                list_append(&host->late_batches, &batch->node);
+                loop_defer(host->base.loop, &host->flush);
+        }
         if (!batch || --batch->n_ops > 0)
                 return;
         if (*batch->stops.text)

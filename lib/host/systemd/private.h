@@ -244,6 +244,7 @@ struct HostSystemd {
         SystemdCall holds_call; /* lists the barriers after connecting */
         List to_batch;          /* SystemdOp.node; starts and stops that begin in the next flush */
         List batches;           /* SystemdBatch.node; those that wait for a barrier to start */
+        List late_batches;      /* the same; their starts begin in the next flush */
 
         SystemdReading *reading;     /* owned; NULL while relations.c has nothing to read */
         SystemdConflicts *conflicts; /* owned; NULL while conflicts.c has no query */
