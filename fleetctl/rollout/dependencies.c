@@ -301,6 +301,14 @@ static void add_reported(const Rollout *rollout, Step *step, const char *name, b
                 add(step, (Dependency){ other });
 }
 
+/* A job that stops a unit also stops those that need it, so it goes before their changes, too. */
+static void find_stopping_jobs(const Rollout *rollout, Step *step, const StrList *needed) {
+        FOREACH_STEP (job, rollout)
+                for (size_t i = 0; step_is_gate(job, rollout->policy) && i < needed->n_items; i++)
+                        if (names_conflict(job->change->file, job->change->name, needed->items[i]))
+                                put_job_first(rollout, job, step);
+}
+
 /* Requirements are added first, so that an ordering that contradicts them is dropped. */
 static void find_reported(const Rollout *rollout) {
         _cleanup_(graph_done) Graph graph = { 0 };
@@ -316,6 +324,8 @@ static void find_reported(const Rollout *rollout) {
                                                    change->name, edges, &names);
                         for (size_t i = 0; i < names.n_items; i++)
                                 add_reported(rollout, step, names.items[i], edges == GRAPH_NEEDS);
+                        if (edges == GRAPH_NEEDS && names.n_items > 0)
+                                find_stopping_jobs(rollout, step, &names);
                 }
 }
 

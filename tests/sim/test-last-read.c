@@ -150,6 +150,29 @@ START_TEST(test_a_unit_with_an_unconfirmed_request_returns_after_the_migration) 
 }
 END_TEST
 
+START_TEST(test_a_migration_goes_before_a_unit_that_needs_what_it_stops) {
+        Ctl ctl = { 0 };
+        char line[256];
+
+        begin(1, "", "");
+        site_write_file(&site, "front.service", SERVICE NEEDS_DB);
+        expect_apply(0, "2 of 2 units");
+        site_write_file(&site, "front.service", SERVICE "Environment=V=2\n" NEEDS_DB);
+        site_write_file(&site, "migrate.service",
+                        "[X-Fake]\nProgram=1\n" SERVICE
+                        "Type=oneshot\n[Unit]\nConflicts=db.service\n");
+        set_web(0, (FakeProgram){ FAKE_EXITS_0, 0, 20 * 1000 });
+        (void)snprintf(line, sizeof(line), "apply %s", site.folder);
+        site_start(&site, &ctl, "*", line);
+        ck_assert(!ctl_wait(&ctl, 10 * 1000));
+        ck_assert_ptr_null(strstr(ctl.output.data, "Unit front.service"));
+        ck_assert(ctl_wait(&ctl, LIMIT_MS) && ctl.exit_code == 0);
+        ck_assert_uint_eq(sim_running(&site.sim, "front.service"), 1);
+        ctl_done(&ctl);
+        site_done(&site);
+}
+END_TEST
+
 START_TEST(test_each_broken_machine_fails_one_update) {
         begin(SITE_MACHINES, GLOBAL, NEEDS_DB GLOBAL);
         for (size_t n_broken = 1; n_broken <= 2; n_broken++) {
@@ -188,6 +211,7 @@ int main(void) {
                 test_a_unit_that_a_migration_has_stopped_is_awaited,
 
                 test_a_unit_with_an_unconfirmed_request_returns_after_the_migration,
+                test_a_migration_goes_before_a_unit_that_needs_what_it_stops,
                 test_each_broken_machine_fails_one_update,
                 test_a_restart_fills_a_free_place
         };
