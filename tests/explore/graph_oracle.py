@@ -121,7 +121,9 @@ class Judge:
                 and bool(graph.needs(copy) & graph.conflicting(runs) & self.launched))
 
     def _judge_run(self, job, event):
-        if job in self.step.may_repeat:
+        step = self.step
+        restarted = (step.copies_with("stopped") & step.may_stop) - step.running  # a due unit that has returned, and is then taken along
+        if job in step.may_repeat or job in self.graph.pulled(restarted - {job}):
             return
         if job not in self.step.may_run or (job, event.version) in self.finished:
             raise Broken("a job runs once for each request", job.unit, f"has run in version {event.version}")
