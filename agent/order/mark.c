@@ -269,10 +269,12 @@ static bool is_bound_to(const AgentUnit *unit, const AgentUnit *other) {
 
 /* Only BindsTo= turns a crash into a stop. That may be in a unit which is not fleet's, so a stop also
  * counts if a version has only just crashed, before it has passed. */
-static bool may_have_stopped(const AgentUnit *crashed, const StrList *units) {
+static bool may_have_stopped(const AgentUnit *crashed, const AgentUnit *unit) {
         const uint64_t now_s = env_wall_us(loop_env(crashed->agent->loop)) / US_PER_S;
+        _cleanup_(strlist_done) StrList units = { 0 };
 
-        FOREACH_IN_ARRAY (char *, name, units->items, units->n_items)
+        agent_list_stopping(unit, &units);
+        FOREACH_IN_ARRAY (char *, name, units.items, units.n_items)
                 if (is_bound_to(agent_find(crashed->agent, *name), crashed))
                         return true;
         return crashed->owes_period && now_s <= agent_host_unit(crashed)->since_s + JUST_NOW_S;
@@ -294,7 +296,7 @@ static const AgentUnit *find_culprit(const AgentUnit *unit) {
                 /* If this daemon has hung, the guard was first. */
                 if (other->bar != AGENT_BAR_NONE ||
                     (agent_has_crashed(other) && other->job_kind == AGENT_JOB_NONE &&
-                     (has_failed || may_have_stopped(other, &units))))
+                     (has_failed || may_have_stopped(other, unit))))
                         return other;
         }
         return NULL;

@@ -382,7 +382,7 @@ static void add_units(const Agent *agent, const StrList *names, StrList *found) 
 }
 
 /* Reads the files, because the needs of units that are down may not be known. */
-void agent_list_needed(const AgentUnit *unit, StrList *ret_names) {
+static void list_needed(const AgentUnit *unit, bool follows_triggers, StrList *ret_names) {
         if (unit->agent->stats.n_locks > 0)
                 needs_read_all(unit->agent);
         (void)strlist_add(ret_names, unit->name);
@@ -393,13 +393,22 @@ void agent_list_needed(const AgentUnit *unit, StrList *ret_names) {
 
                 if (agent_unit_read(next, &file) < 0 || unit_needs(file, next->name, &names) < 0)
                         continue;
-                add_units(unit->agent, &names.to_start, ret_names);
+                if (follows_triggers || !agent_unit_is_trigger(next))
+                        add_units(unit->agent, &names.to_start, ret_names);
                 add_units(unit->agent, &(agent_needs_names(next) ?: &names)->part_of, ret_names);
                 if (related_of(next))
                         FOREACH_IN_MAP (const AgentUnit, other, &unit->agent->units, node)
                                 if (text_has_word(related_of(next), other->name))
                                         (void)strlist_add_once(ret_names, other->name);
         }
+}
+
+void agent_list_needed(const AgentUnit *unit, StrList *ret_names) {
+        list_needed(unit, true, ret_names);
+}
+
+void agent_list_stopping(const AgentUnit *unit, StrList *ret_names) {
+        list_needed(unit, false, ret_names);
 }
 
 bool agent_needs(const AgentUnit *unit, const AgentUnit *other) {

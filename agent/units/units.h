@@ -27,6 +27,9 @@ void agent_renew_ports(AgentUnit *unit);
  * missing. */
 void agent_list_needed(const AgentUnit *unit, StrList *ret_names);
 
+/* Likewise, but only those with which systemd stops it: a trigger does not stop with its service. */
+void agent_list_stopping(const AgentUnit *unit, StrList *ret_names);
+
 /* Is `other` among the needed ones? */
 bool agent_needs(const AgentUnit *unit, const AgentUnit *other);
 
