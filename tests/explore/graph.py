@@ -8,7 +8,7 @@
              setup, a oneshot with RemainAfterExit=yes
     WORD     notify: its start fails with its program, which otherwise fails a moment later; restarts: systemd restarts it after a kill;
              deployable: its version includes the set's variable; exclusive; timer: a timer that is never due activates it;
-             rebinds: an apply changes the socket with its service
+             rebinds: an apply changes the socket with its service; unordered: it is not After= the units that it needs
     OPTION   Requires, BindsTo, PartOf and After, which all order it, too; Conflicts; Before; OnSuccess, which is also OnFailure=
 
 Global units run on both machines, and so do instances that need only global units. All others are on HOME."""
@@ -107,7 +107,7 @@ class Graph:
             return " ".join(self.requested(name)[0].unit for name in unit.named(*options))
 
         lines = {option: names(option) for option in (*NEEDING, "Conflicts", "Before", "OnSuccess")}
-        lines.update(After=names(*NEEDING, "After"), OnFailure=lines["OnSuccess"])
+        lines.update(After=names(*NEEDING * ("unordered" not in unit.words), "After"), OnFailure=lines["OnSuccess"])
         return [f"{key}={value}" for key, value in lines.items() if value]
 
     def files(self, unit, version, machine_id):
