@@ -247,9 +247,9 @@ static void op_try_again(AgentOp *op, const char *why) {
         op_abandon(op);
 }
 
-/* A start cancels the stop of a unit that is not held (hold.c): a connection that of a socket's service,
- * and the restart of a unit that needs a socket or timer that of the latter. For new content that is as
- * good as a start right after the stop, which the next decision deals with. */
+/* A start cancels the stop of a unit that is not held (hold.c). A connection starts a socket's service,
+ * and the restart of a unit starts the socket or timer that it needs. For new content that is as good
+ * as a start right after the stop, which the next decision deals with. */
 static bool op_may_be_cancelled(const AgentOp *op) {
         const AgentUnit *unit = op->unit;
 
