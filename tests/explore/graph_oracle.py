@@ -109,6 +109,8 @@ class Judge:
         elif event.what == "stopped" and self.runs(copy) and copy not in self.step.may_stop.union(*self.retried.values()):
             if any(self.has_failed(need) for other in (copy, *self.graph.needs(copy)) for need in self.graph.named(other, "BindsTo")):
                 return  # it had started beside a retry that has failed
+            if is_job and any(map(self.has_failed, self.graph.needs(copy))):
+                return  # the repair of a unit does not wait for a run that needs it
             if self.graph.unit_of[copy].kind in ("backup", "rival") and event.time - self.last[copy].time < GAP_S and self.missing():
                 return  # it has begun between the agent's check and its start
             raise Broken("no run is ended" if is_job else "nothing stops that the step does not take along", copy.unit, f"was stopped on {copy.machine}")
@@ -332,11 +334,13 @@ class Judge:
         step, graph = self.step, self.graph
         if step.may_repeat - graph.of_kind("setup") or step.copies_with("finished", "stopped") & graph.of_kind("backup"):
             return  # then systemd starts units, too
-        migrated = set()
+        stopped, migrated = set(), set()
         for event in step.events:
             copy = Copy(event.unit, event.machine)
+            if event.what == "stopped":
+                stopped.add(copy)
             if event.what == "finished":
-                migrated |= graph.stopped_by_start([copy]) & step.changed & step.running
+                migrated |= graph.stopped_by_start([copy]) & step.changed & step.running & stopped
             if event.what == "began" and copy in migrated and not is_current(copy, event.version):
                 raise Broken("a former version does not start after the migration", copy.unit, f"has begun in version {event.version}")
 

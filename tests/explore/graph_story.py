@@ -23,9 +23,10 @@ import signal
 import socket
 import threading
 import time
+from collections import Counter
 
 import harness
-from graph import HEALTHY_FOR_S, HOME, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
+from graph import HEALTHY_FOR_S, HOME, JOBS, LASTING, MACHINES, UPDATE_TIMEOUT_S, Copy, Graph
 from graph_oracle import CONFIRM_S, FAILURES, PASSED_S, Duty, Judge
 from oracle import Broken
 from updates import Background
@@ -219,13 +220,17 @@ class Story:
         soonest = time.time() + (PASSED_S if self.accident else HEALTHY_FOR_S)
         if judge.step.copies_with(*FAILURES, "killed"):
             self.troubled_since = self.troubled_since or judge.step.events[0].time
-        # The pauses double, so the next one is no longer than all before it, plus the first.
-        retry_s = min(time.time() - self.troubled_since + RETRY_S[0], RETRY_S[1]) if self.troubled_since else 0
+        retry_s = self._longest_pause_s() if self.troubled_since else 0
         if not self._wait(is_settled, SLACK_S + retry_s):
             for copy in judge.overdue():
                 raise Broken("what fleet has stopped returns", copy.unit, f"is down on {copy.machine}")
         if not judge.missing():
             self.troubled_since = None
+
+    def _longest_pause_s(self):
+        """The pause doubles with each failure of a unit, also if another one has pulled it in."""
+        failures = Counter(event.unit for event in self.judge.log if event.what in (*FAILURES, "killed") and event.time >= self.troubled_since)
+        return min(RETRY_S[0] * 2 ** max(failures.values(), default=0), RETRY_S[1])
 
     def _compare_processes(self):
         def agree():
@@ -319,6 +324,8 @@ class Story:
         self.unsound.add(set_name)
         if code == 0:
             self.unsound.remove(set_name)
+            if set_name in judge.retried and step.verb == "apply":
+                self.do_wait(RETRY_S[0] + CONFIRM_S)  # the leader's next retry finds out that it has helped
             judge.retried.pop(set_name, None)
             if not step.is_cut:
                 judge.judge_order(is_current)
@@ -485,7 +492,7 @@ class Story:
     def do_connect(self, name):
         judge, (listener, service) = self.judge, self.graph.copies(name)
         if judge.runs(listener) and not judge.runs(service):
-            may_be_due = judge.has_failed(service)
+            may_be_due = judge.has_failed(service) or not self.graph.needs(service) - self.graph.of_kind(*JOBS) <= judge.step.passed
             judge.allow_start([service])
             judge.allow_stop([listener])
             with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as client:
