@@ -86,9 +86,8 @@ struct SystemdBatch {
         size_t n_ops;              /* number of operations whose jobs systemd does not have yet */
         size_t n_early;            /* of those, the ones that the starts in `ops` wait for */
         List ops;                  /* SystemdOp.node; those that have not begun */
-        ListNode
-                node; /* in HostSystemd.batches until `stops` has started; later in `late_batches` */
-        sd_bus_slot *slot; /* owned; the call that starts `stops`, or NULL */
+        ListNode node;             /* in HostSystemd.batches or `late_batches`, while it waits */
+        sd_bus_slot *slot;         /* owned; the call that starts `stops`, or NULL */
 };
 
 /* Barriers */
