@@ -113,6 +113,7 @@ foreach seed, title : {
   '50704': 'a copy that has just started on the broken machine is not the one that is left',
   '91000017': 'a copy that has yet to pass is not stopped while the others are down',
   '94000171': 'the revert of a proxy that has exited restarts the service beside it',
+  '96100797': 'a way back that only awaits a dependent ends without the cluster',
 }
   test('sim outage, ' + title, simulate_outages, args: ['--seed', seed], suite: ['sim', 'slow'], timeout: 240)
 endforeach

@@ -216,8 +216,9 @@ int run_observe(Run *run, Diag *diag) {
         const Deadline deadline = deadline_begin(POLL_RETRY_MS);
         int r;
 
-        /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. */
-        if (has_failure_to_handle(&run->rollout)) {
+        /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. But
+         * without a wait, nothing else would notice that the cluster is gone. */
+        if (run->has_waited && has_failure_to_handle(&run->rollout)) {
                 if (poll_states(run, NULL, &(Diag){ 0 }) >= 0)
                         run_read_left_down(run);
                 return 0;
@@ -478,8 +479,8 @@ int run_await(Run *run, Diag *diag) {
         static const JobState goals[] = { JOB_STATE_INACTIVE, JOB_STATE_LOADED,
                                           JOB_STATE_LAUNCHED };
         size_t n_kinds = check_polled(run);
-        bool has_waited = false;
 
+        run->has_waited = false;
         for (size_t i = 0; i < ELEMENTSOF(goals); i++)
                 n_kinds += count_awaited(&run->rollout, goals[i], true) > 0;
         run->next_poll_us = env_system_us() + POLL_US;
@@ -488,11 +489,11 @@ int run_await(Run *run, Diag *diag) {
 
                 if (r < 0)
                         return r;
-                has_waited |= r > 0;
+                run->has_waited |= r > 0;
                 if (r > 0 && has_request_due(&run->rollout))
                         break;
         }
-        if (!has_waited)
+        if (!run->has_waited)
                 sleep_ms(SHARE_US / US_PER_MS / 4);
         return 0;
 }

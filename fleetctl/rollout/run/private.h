@@ -37,6 +37,7 @@ typedef struct Run {
         WaitTally tally;         /* outcomes of the latest steps, for the messages of fleet 1.0 */
         JobState tally_goal;     /* the state that a unit in `tally` has failed to reach */
         bool is_tally_final;     /* a unit failed outside a wait, and `tally` must name that one */
+        bool has_waited;         /* the last run_await() had a copy to wait for */
         uint64_t next_poll_us;   /* when a wait next polls the states */
         uint64_t next_report_us; /* when a wait next prints "Waiting for ..." */
         uint64_t began_us;
