@@ -359,8 +359,6 @@ static void daemon_done(Daemon *daemon) {
         registry_free(daemon->registry);
         daemon_free_store(daemon);
         output_done(&daemon->status.output);
-        free(daemon->status.etcdctl);
-        free(daemon->status.entry_faults);
         loop_free(daemon->loop);
         strlist_done(&daemon->connection.unlogged);
         access_done(&daemon->access.rules);

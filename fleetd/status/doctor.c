@@ -110,9 +110,19 @@ static const char *open_store(const Daemon *daemon) {
                        : daemon->connection.endpoint;
 }
 
-/* Makes the etcdctl command with which root reaches the store from this machine; nothing for a built-in
+/* A report may outlive the next one, so its texts are in buffers that are never freed. As static arrays,
+ * they would cost each daemon a page. Returns NULL without memory. */
+static char *lasting_buffer(char **buffer, size_t n_bytes) {
+        *buffer = *buffer ?: malloc(n_bytes);
+        return *buffer;
+}
+
+/* Returns the etcdctl command with which root reaches the store from this machine; NULL for a built-in
  * store that is not served. */
-static int format_etcdctl(const Daemon *daemon, Buf *text) {
+static const char *etcdctl(const Daemon *daemon) {
+        constexpr size_t TEXT_BYTES = 4 * (size_t)PATH_MAX;
+        static char *buffer;
+        char *text = lasting_buffer(&buffer, TEXT_BYTES);
         const Config *config = daemon->config;
         const char *cafile = daemon->sqlite ? config->store_cafile : config->etcd_cafile,
                    *certfile = daemon->sqlite ? config->store_certfile : config->etcd_certfile,
@@ -123,60 +133,54 @@ static int format_etcdctl(const Daemon *daemon, Buf *text) {
                                          { "user", daemon->sqlite ? "" : config->etcd_username } };
         const char *own = daemon_address(daemon) ?: "127.0.0.1";
         ServeAddress served;
-        int r;
+        int n;
 
+        if (!text)
+                return NULL;
         if (!daemon->sqlite)
-                r = buf_printf(text, "etcdctl --endpoints=%s", daemon->connection.endpoint);
+                n = snprintf(text, TEXT_BYTES, "etcdctl --endpoints=%s",
+                             daemon->connection.endpoint);
         else if (config->store_listen.n_items > 0 &&
                  serve_address_parse(config->store_listen.items[0], &served, NULL) == 0)
-                r = buf_printf(text, "etcdctl --endpoints=http%s://%s", *certfile ? "s" : "",
-                               address_join_port(served.is_loopback || address_is_here(served.host)
-                                                         ? served.host
-                                                         : own,
-                                                 served.port)
-                                       .text);
+                n = snprintf(text, TEXT_BYTES, "etcdctl --endpoints=http%s://%s",
+                             *certfile ? "s" : "",
+                             address_join_port(served.is_loopback || address_is_here(served.host)
+                                                       ? served.host
+                                                       : own,
+                                               served.port)
+                                     .text);
         else
-                return 0;
-        for (size_t i = 0; i < ELEMENTSOF(flags) && r == 0; i++)
+                return NULL;
+        for (size_t i = 0; i < ELEMENTSOF(flags) && (size_t)n < TEXT_BYTES; i++)
                 if (*flags[i][1])
-                        r = buf_printf(text, " --%s=%s", flags[i][0], flags[i][1]);
-        return r;
-}
-
-static char *make_etcdctl(const Daemon *daemon) {
-        _cleanup_(buf_done) Buf text = buf_make(4 * PATH_MAX);
-
-        return format_etcdctl(daemon, &text) == 0 && text.n_bytes > 0 ? buf_take_string(&text)
-                                                                      : NULL;
+                        n += snprintf(text + n, TEXT_BYTES - (size_t)n, " --%s=%s", flags[i][0],
+                                      flags[i][1]);
+        return text;
 }
 
 /* The faults that the proxy units (units/entry) report on this machine, or NULL. */
-static char *read_entry_faults(void) {
+static const char *entry_faults(void) {
         static const char paths[][48] = { "/run/fleet-entry/faults",
                                           "/run/fleet-entry-certificates/faults" };
-        _cleanup_(buf_done) Buf text = buf_make(ELEMENTSOF(paths) * ENTRY_FAULTS_MAX_BYTES + 1);
+        static char *buffer;
+        char *text = lasting_buffer(&buffer, ELEMENTSOF(paths) * ENTRY_FAULTS_MAX_BYTES + 1);
+        char *end = text;
 
-        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
+        for (size_t i = 0; text && i < ELEMENTSOF(paths); i++) {
                 _cleanup_(freep) char *lines = NULL;
 
                 if (file_read(paths[i], ENTRY_FAULTS_MAX_BYTES, &lines, NULL) == 0)
-                        (void)buf_printf(&text, "%s", lines);
+                        end = stpcpy(end, lines);
         }
-        return text.n_bytes > 0 ? buf_take_string(&text) : NULL;
+        return end > text ? text : NULL;
 }
 
 unsigned daemon_count_entry_faults(void) {
-        _cleanup_(freep) char *faults = read_entry_faults();
         unsigned n = 0;
 
-        for (const char *c = faults; c && *c; c++)
+        for (const char *c = entry_faults(); c && *c; c++)
                 n += *c != '\n' && (c[1] == '\n' || !c[1]);
         return n;
-}
-
-static const char *keep(char **place, char *text) {
-        free(*place);
-        return *place = text;
 }
 
 /* Full is what a copy of data leaves free. The built-in store's disk has a finding of its own. */
@@ -212,8 +216,8 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .state_fault = judged.why,
                 .state_remedy = judged.remedy,
                 .resolver_fault = host_resolver_fault(daemon->host),
-                .entry_faults = keep(&daemon->status.entry_faults, read_entry_faults()),
-                .etcdctl = keep(&daemon->status.etcdctl, make_etcdctl(daemon)),
+                .entry_faults = entry_faults(),
+                .etcdctl = etcdctl(daemon),
                 .lacks_address = address_is_elsewhere(daemon->config->public_ip),
                 .is_host_lost = !host_is_ready(daemon->host),
                 .n_units = is_clone ? stats.n_leaving : stats.n_units,

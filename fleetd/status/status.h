@@ -29,14 +29,13 @@ typedef enum DaemonPhase {
 
 /* What was reported last, and the means to report. */
 typedef struct DaemonStatus {
-        LoopHook hook;                /* compares `phase` with the current one */
-        DaemonPhase phase;            /* as last reported to the service manager */
-        bool is_outdated;             /* the reason in the status text has changed */
-        uint64_t n_leaving;           /* units still here, as last reported while leaving */
-        uint64_t started_us;          /* env_wall_us() */
-        Output output;                /* writes dumps of the state to standard output */
-        char why_out[512];            /* scratch of daemon_report() and daemon_obstacle() */
-        char *etcdctl, *entry_faults; /* owned: texts of the last daemon_report(), or NULL */
+        LoopHook hook;       /* compares `phase` with the current one */
+        DaemonPhase phase;   /* as last reported to the service manager */
+        bool is_outdated;    /* the reason in the status text has changed */
+        uint64_t n_leaving;  /* units still here, as last reported while leaving */
+        uint64_t started_us; /* env_wall_us() */
+        Output output;       /* writes dumps of the state to standard output */
+        char why_out[512];   /* scratch of daemon_report() and daemon_obstacle() */
 } DaemonStatus;
 
 /* Keep the service manager informed of what the daemon is doing. */
