@@ -110,8 +110,8 @@ static const char *open_store(const Daemon *daemon) {
                        : daemon->connection.endpoint;
 }
 
-/* A report may outlive the next one, so its texts are in buffers that are never freed. As static arrays,
- * they would cost each daemon a page. Returns NULL without memory. */
+/* A report may outlive the next one, so its texts are in buffers that are never freed. As static
+ * arrays, they would cost each daemon a page. Returns NULL without memory. */
 static char *lasting_buffer(char **buffer, size_t n_bytes) {
         *buffer = *buffer ?: malloc(n_bytes);
         return *buffer;
